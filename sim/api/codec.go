@@ -30,9 +30,13 @@ const unknownTail = "\x1a\x00\x22\x00"
 
 // message is what the generated types of k8s.io/api can do.
 type message interface {
-	Size() int
-	MarshalToSizedBuffer([]byte) (int, error)
+	encodable
 	Unmarshal([]byte) error
+}
+
+type encodable interface {
+	Size() int
+	MarshalToSizedBuffer([]byte) (int, error) // to the end of the buffer
 }
 
 // envelopeFor returns what comes before the raw message: the magic, and field 1 of runtime.Unknown, the type.
@@ -48,10 +52,10 @@ func envelopeFor(apiVersion, kind string) []byte {
 
 // Encode returns the bytes that are stored for an object. The object is as it was when Encode returns.
 // Errors: an object that no resource of the API has and that is not unstructured.
-func Encode(obj Object) ([]byte, error) { return EncodeInto(nil, obj) }
+func Encode(obj Object) ([]byte, error) { return EncodeAfter(nil, obj, Stored{}) }
 
-// EncodeInto is Encode with room for the bytes, which is used if it is enough.
-func EncodeInto(room []byte, obj Object) ([]byte, error) {
+// EncodeAfter is Encode for a caller that may know the version before, and may have room for the bytes.
+func EncodeAfter(room []byte, obj Object, before Stored) ([]byte, error) {
 	version := obj.GetResourceVersion()
 	if version != "" {
 		obj.SetResourceVersion("")
@@ -61,9 +65,12 @@ func EncodeInto(room []byte, obj Object) ([]byte, error) {
 		return u.MarshalJSON()
 	}
 	r := ResourceOf(obj)
-	m, ok := obj.(message)
+	m, ok := obj.(encodable)
 	if r == nil || !ok {
 		return nil, fmt.Errorf("no kind is registered for the type %T", obj)
+	}
+	if pod, ok := withKnownSpec(obj, before); ok {
+		m = pod
 	}
 	size := m.Size()
 	head := len(r.envelope) + 1 + varintLen(uint64(size))
@@ -157,8 +164,9 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 // Codec decodes stored values once for everybody: the API servers of a simulation share it, and share the objects that
 // it returns. It holds no state of the cluster: every answer is the one that the bytes give, whoever asked before.
 type Codec struct {
-	decoded  []decoded         // the slot of a revision is its remainder; a newer revision takes an older one's slot
-	siblings map[string]Object // pods by what their names begin with: the last one made of a template
+	decoded  []decoded              // the slot of a revision is its remainder; a newer revision takes an older one's slot
+	siblings map[string]Stored      // pods by what their names begin with: the last one made of a template
+	numbered map[reflect.Type][]int // see fieldsOf
 }
 
 type decoded struct {
@@ -172,7 +180,8 @@ const memoMin, memoMax = 1 << 10, 1 << 12
 
 // NewCodec makes the codec of one simulation.
 func NewCodec() *Codec {
-	return &Codec{decoded: make([]decoded, memoMin), siblings: map[string]Object{}}
+	return &Codec{decoded: make([]decoded, memoMin), siblings: map[string]Stored{},
+		numbered: map[reflect.Type][]int{}}
 }
 
 type codecKey struct{}
@@ -197,22 +206,21 @@ type Stored struct {
 	Object Object // nil: none is known
 }
 
-// DecodeAfter is Decode for one who knows the state before of the same object, with which the new one shares
-// metadata, spec and status where they are equal. What it shares is all that it has of it: the object is what value
-// says, whatever was before.
+// DecodeAfter is Decode for a caller that knows an earlier version of the object. The new version shares the fields
+// that have not changed with it. The result depends on value alone.
 func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
 	if obj := c.Known(value, modRevision); obj != nil {
 		return obj, nil
 	}
-	obj, err := decodeAfter(r, value, modRevision, before)
+	var obj Object
+	var err error
+	if r == Pods && before.Object == nil {
+		obj, err = c.decodeNewPod(value, modRevision)
+	} else {
+		obj, err = c.decodeAfter(r, value, modRevision, before)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if r == Pods && before.Object == nil {
-		if like := c.siblings[obj.GetGenerateName()]; like != nil {
-			share(reflect.ValueOf(obj).Elem(), reflect.ValueOf(like).Elem())
-		}
-		c.siblings[obj.GetGenerateName()] = obj
 	}
 	if before.Object != nil { // few will ask for the state before, and its memory is wanted
 		if was := c.slot(Revision(before.Object)); was.object == before.Object {
@@ -231,49 +239,6 @@ func (c *Codec) Known(value []byte, modRevision int64) Object {
 		return d.object
 	}
 	return nil
-}
-
-// decodeAfter takes metadata, spec and status from the state before if their bytes are the same: most writes change one
-// of them.
-func decodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
-	parts, ok := r.split(value)
-	was, known := r.split(before.Value)
-	if before.Object == nil || !ok || !known {
-		return Decode(r, value, modRevision)
-	}
-	obj := r.New()
-	into, from := reflect.ValueOf(obj).Elem(), reflect.ValueOf(before.Object).Elem()
-	for i, field := range [...]int{1, r.spec, r.status} {
-		if field == 0 { // Leases have no status
-			break
-		}
-		part := into.Field(field)
-		if bytes.Equal(parts[i], was[i]) {
-			part.Set(from.Field(field))
-			continue
-		}
-		if err := part.Addr().Interface().(message).Unmarshal(parts[i]); err != nil {
-			return nil, err
-		}
-	}
-	identify(r, obj, modRevision)
-	return obj, nil
-}
-
-// split returns metadata, spec and status in a stored value, which are fields 1 to 3 of most messages. ok is false if
-// the message has others, or one twice.
-func (r *Resource) split(value []byte) (parts [3][]byte, ok bool) {
-	raw, err := rawMessage(r, value)
-	for err == nil && len(raw) > 0 {
-		i := int(raw[0]>>3) - 1
-		size, n := binary.Uvarint(raw[1:])
-		if raw[0]&7 != 2 || i < 0 || i >= len(parts) || parts[i] != nil || n <= 0 || uint64(len(raw)-1-n) < size {
-			return parts, false
-		}
-		end := 1 + n + int(size)
-		parts[i], raw = raw[1+n:end], raw[end:]
-	}
-	return parts, err == nil && r.spec > 0 && (r.status > 0 || parts[2] == nil)
 }
 
 func (c *Codec) slot(revision int64) *decoded {

@@ -19,6 +19,9 @@ func share(v, like reflect.Value) bool {
 		}
 	case reflect.Slice:
 		same := v.Len() == like.Len()
+		if same && v.Pointer() == like.Pointer() {
+			return true
+		}
 		for i := range min(v.Len(), like.Len()) {
 			same = share(v.Index(i), like.Index(i)) && same
 		}

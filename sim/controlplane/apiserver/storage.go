@@ -166,7 +166,7 @@ func (q *request) objectOf(v *version) api.Object {
 
 // create stores a new object and returns it as stored. Errors: AlreadyExists.
 func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, error) {
-	value, err := api.EncodeInto(q.server.family.room(), obj)
+	value, err := api.EncodeAfter(q.server.family.room(), obj, api.Stored{})
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
@@ -283,7 +283,7 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 		names: v.namesIn(q.Resource)}
 	if !next.remove {
 		before.Value = v.kv.Value() // v may be out of date when the write is done
-		value, err := api.EncodeInto(q.server.family.room(), next.object)
+		value, err := api.EncodeAfter(q.server.family.room(), next.object, before)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
