@@ -214,8 +214,9 @@ func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *start) (code string, e
 
 // configOf says what container to create (generateContainerConfig).
 func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviour) containerd.Config {
-	pod, spec := o.pod, o.spec
-	variables := kl.environ(pod, spec, o.sandbox)
+	pod, spec, sandbox := o.pod, o.spec, o.sandbox
+	worker := kl.workers.get(pod.UID) // a container keeps its worker, not a version of its pod that is soon out of date
+	variables := worker.environ(o)
 	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
 		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
 		Dir: spec.WorkingDir, Variables: variables, Behaviour: behaviour, Stdin: spec.Stdin,
@@ -224,7 +225,7 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 		MessageFile:    spec.TerminationMessagePath,
 		MessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
 		User:           userOf(pod, spec), SeesOthers: seesOthers(pod, spec.Name),
-		Furnish: func(hostPath func(string) string) { kl.furnish(pod, o.sandbox, hostPath) }}
+		Furnish: func(hostPath func(string) string) { kl.furnish(worker.pod, sandbox, hostPath) }}
 	for i := range spec.Ports {
 		switch port := &spec.Ports[i]; port.Protocol {
 		case corev1.ProtocolTCP, "":
@@ -302,11 +303,23 @@ func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *c
 	return nil
 }
 
+// checkImageName returns an error if no image can have that name (pkg/util/parsers).
+func (kl *Kubelet) checkImageName(image string) error {
+	if image != "" && image == kl.validImage {
+		return nil
+	}
+	_, err := imageref.ParseNormalizedNamed(image)
+	if err == nil {
+		kl.validImage = image
+	}
+	return err
+}
+
 // ensureImage pulls the image where the policy wants it (pkg/kubelet/images/image_manager.go EnsureImageExists).
 func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container,
 	b containerd.Behaviour) (string, error) {
 	in := of{pod, spec.Name}
-	if _, err := imageref.ParseNormalizedNamed(spec.Image); err != nil { // pkg/util/parsers, image_manager.go
+	if err := kl.checkImageName(spec.Image); err != nil {
 		err = fmt.Errorf("Failed to apply default image tag %q: couldn't parse image name %[1]q: %w", spec.Image, err)
 		kl.recordIn(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: storyFor(pod)})
 		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.Detail})

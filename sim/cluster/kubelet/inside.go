@@ -13,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/userland/program"
 )
 
@@ -44,26 +43,28 @@ func (kl *Kubelet) data(key sourceKey) map[string]string {
 
 // environ returns what lists a container's variables. They are collected when somebody asks for them, or at once where
 // they come from objects that may change meanwhile.
-func (kl *Kubelet) environ(pod *corev1.Pod, spec *corev1.Container,
-	sandbox *containerd.Sandbox) func() map[string]string {
+func (w *podWorker) environ(o *start) func() map[string]string {
+	spec, sandbox := o.spec, o.sandbox
 	var all map[string]string
-	list := func() map[string]string {
-		if all == nil {
-			if pod.Status.PodIP == "" { // the status comes after the start
-				known := *pod
-				if known.Status.PodIP = sandbox.IP; sandbox.HostNetwork {
-					known.Status.PodIP = kl.hostIP()
-				}
-				pod = &known
+	collect := func(pod *corev1.Pod) {
+		if pod.Status.PodIP == "" { // the status comes after the start
+			known := *pod
+			if known.Status.PodIP = sandbox.IP; sandbox.HostNetwork {
+				known.Status.PodIP = w.kl.hostIP()
 			}
-			all = kl.variables(pod, spec)
+			pod = &known
+		}
+		all = w.kl.variables(pod, spec)
+	}
+	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
+		collect(o.pod)
+	}
+	return func() map[string]string {
+		if all == nil {
+			collect(w.pod)
 		}
 		return all
 	}
-	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
-		list()
-	}
-	return list
 }
 
 func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string]string {

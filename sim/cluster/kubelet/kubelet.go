@@ -59,22 +59,24 @@ type Kubelet struct {
 	resyncs   resyncs
 	status    statusManager
 	draft     *draft
-	probes    proberManager
-	node      nodeStatus
-	health    runtimeHealth
-	eviction  evictionManager
-	lease     leaseController
-	static    fileSource
-	apiReady  bool // the API source has reported
-	fileReady bool
-	clean     sim.Timer
-	crashes   backoff // of containers
-	pulls     backoff // of images
-	sources   map[sourceKey]*heldSource
-	claimDirs map[api.Key]string // where the volumes of claims lie
-	relists   relists
-	shutdown  nodeShutdown
-	hostIPs   []corev1.HostIP // of every pod here
+	// The last name of an image that was found to be valid.
+	validImage string
+	probes     proberManager
+	node       nodeStatus
+	health     runtimeHealth
+	eviction   evictionManager
+	lease      leaseController
+	static     fileSource
+	apiReady   bool // the API source has reported
+	fileReady  bool
+	clean      sim.Timer
+	crashes    backoff // of containers
+	pulls      backoff // of images
+	sources    map[sourceKey]*heldSource
+	claimDirs  map[api.Key]string // where the volumes of claims lie
+	relists    relists
+	shutdown   nodeShutdown
+	hostIPs    []corev1.HostIP // of every pod here
 }
 
 // Main is the kubelet's main function. It exits 1 when flags or files are wrong.
