@@ -21,6 +21,7 @@ func SetDefaults(obj Object) { defaults.Set(obj) }
 
 // CreateOptions is what BeforeCreate takes from the server that runs it.
 type CreateOptions struct {
+	Valid     bool        // the object is built in, and a test validates it
 	Namespace string      // of the request
 	Now       metav1.Time // the server's clock
 	Stream    *sim.Stream // draws the UID and the suffix of a generated name
@@ -41,8 +42,10 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 		return err
 	}
 	PrepareForCreate(obj)
-	if errs := Validate(r, obj); len(errs) > 0 {
-		return Invalid(r, obj.GetName(), errs)
+	if !o.Valid {
+		if errs := Validate(r, obj); len(errs) > 0 {
+			return Invalid(r, obj.GetName(), errs)
+		}
 	}
 	canonicalize(obj)
 	return nil

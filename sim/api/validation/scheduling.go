@@ -15,6 +15,10 @@ import (
 
 func (f *found) tolerations(list []corev1.Toleration, at *field.Path) {
 	for i, t := range list {
+		if (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable) && t.Value == "" &&
+			t.Operator == corev1.TolerationOpExists && t.Effect == corev1.TaintEffectNoExecute {
+			continue // admission gives these to nearly every pod
+		}
 		here := at.Index(i)
 		if t.Key != "" {
 			f.labelName(here.Child("key"), t.Key)

@@ -3,6 +3,7 @@ package validation
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -228,7 +229,20 @@ func (f *found) meta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
 		wide = clusterWide(obj)
 	}
 	f.named = true
+	if !wide && onlyNamed(obj) && len(name(obj.GetName(), false)) == 0 {
+		return
+	}
 	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !wide, name, field.NewPath("metadata"))...)
+}
+
+// onlyNamed reports whether an object's metadata has a name and a valid namespace, and nothing else to check. That is
+// so with events, which are most of what is created.
+func onlyNamed(obj metav1.Object) bool {
+	namespace := obj.GetNamespace()
+	return obj.GetName() != "" && obj.GetGenerateName() == "" && obj.GetGeneration() >= 0 &&
+		len(obj.GetLabels())+len(obj.GetAnnotations())+len(obj.GetOwnerReferences())+len(obj.GetFinalizers())+
+			len(obj.GetManagedFields()) == 0 && len(namespace) <= validation.DNS1123LabelMaxLength &&
+		!strings.Contains(namespace, ".") && len(subdomainName(namespace, false)) == 0
 }
 
 // invalid adds an error for each message.

@@ -125,8 +125,8 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
 		made := o.DeepCopyObject().(api.Object)
-		err := api.BeforeCreate(r, made, api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random})
-		if err != nil {
+		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, Valid: true}
+		if err := api.BeforeCreate(r, made, how); err != nil {
 			return false
 		}
 		value, err := api.Encode(made)

@@ -31,3 +31,14 @@ func TestAnAggregatedRoleHasTheRulesOfItsParts(t *testing.T) {
 			Resources: []string{"events"}},
 	}, rules["system:node-problem-detector"])
 }
+
+// The API server creates them without validation.
+func TestDefaultRolesAreValid(t *testing.T) {
+	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
+		for resource, objects := range Default(minor) {
+			for _, o := range objects {
+				assert.Empty(t, api.Validate(resource, o), "%s in v1.%d", o.GetName(), minor)
+			}
+		}
+	}
+}
