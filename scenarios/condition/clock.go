@@ -85,7 +85,7 @@ func (l *Language) part(checked *celast.AST, e celast.Expr) cel.Program {
 	if err != nil {
 		return nil
 	}
-	ast, issues := l.env.Compile(text)
+	ast, issues := compileIn(l.env, text)
 	if issues.Err() != nil {
 		return nil
 	}

@@ -138,7 +138,7 @@ func (l *Language) test(list, text string) bool {
 		}
 		l.alone = alone
 	}
-	ast, issues := l.alone.Compile(text)
+	ast, issues := compileIn(l.alone, text)
 	if issues.Err() != nil {
 		return false
 	}

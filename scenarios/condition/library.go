@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
+	"cel.dev/cel-go/parser"
 )
 
 // Models the functions that Kubernetes adds to CEL for texts, regular expressions and quantities, and optional fields
@@ -27,7 +29,7 @@ var libraryNames = []string{"trim", "lowerAscii", "upperAscii", "charAt", "subst
 // compile compiles an expression. Few use the library and declaring it takes time, so it is added when the first
 // expression does not compile without it.
 func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
-	ast, issues := l.env.Compile(text)
+	ast, issues := compileIn(l.env, text)
 	if issues.Err() == nil || l.env.HasFunction("quantity") {
 		return ast, issues
 	}
@@ -36,6 +38,25 @@ func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
 		panic(err) // cannot fail: the declarations are constant
 	}
 	l.env, l.alone = env, nil
+	return env.Compile(text)
+}
+
+// compileIn is env.Compile. It tries CEL's Pratt parser first, because the default parser needs milliseconds to warm
+// up. Mistakes are left to the default parser: ksim's messages are made from its messages.
+func compileIn(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
+	pratt, err := parser.NewParser(parser.EnablePrattParser(true), parser.PopulateMacroCalls(true),
+		parser.Macros(env.Macros()...))
+	if err != nil {
+		panic(err) // cannot fail: the options are constant
+	}
+	source := common.NewTextSource(text)
+	if tree, mistakes := pratt.Parse(source); len(mistakes.GetErrors()) == 0 {
+		parsed := cel.ParsedExprToAstWithSource(nil, source)
+		*parsed.NativeRep() = *tree
+		if checked, issues := env.Check(parsed); issues.Err() == nil {
+			return checked, issues
+		}
+	}
 	return env.Compile(text)
 }
 
