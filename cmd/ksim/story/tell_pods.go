@@ -15,7 +15,7 @@ import (
 // ready. Those of which the same is to be told share a line.
 func tellReplacement(m *memory, s *Scene) []Line {
 	var made groups[string]
-	replaced := map[string][]string{}
+	replaced, known := map[string][]string{}, map[string]*group[string]{} // thousands in a large cluster
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -28,7 +28,11 @@ func tellReplacement(m *memory, s *Scene) []Line {
 			how = "{takes|take} the place of OTHERS"
 		}
 		how += m.arrival(p)
-		if made.say(how, short(p.Name), e); was != nil {
+		if known[how] == nil {
+			known[how] = &group[string]{key: how}
+			made = append(made, known[how])
+		}
+		if known[how].say(short(p.Name), e); was != nil {
 			replaced[how] = append(replaced[how], short(was.Name))
 		}
 	}

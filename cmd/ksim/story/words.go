@@ -110,24 +110,25 @@ type group[K comparable] struct {
 }
 
 // add says something of a name; "" says it of none.
-func (g *groups[K]) add(key K, name string) *group[K] {
+func (g *groups[K]) add(key K, name string) *group[K] { return g.say(key, name, nil) }
+
+// say adds a name to the group, and the event that says so, if there is one.
+func (g *group[K]) say(name string, e *sim.Event) *group[K] {
+	if g.times++; name != "" && !slices.Contains(g.names, name) {
+		g.names = append(g.names, name)
+	}
+	g.first, g.last = cmp.Or(g.first, e), cmp.Or(e, g.last)
+	return g
+}
+
+// say is add for what an event says.
+func (g *groups[K]) say(key K, name string, e *sim.Event) *group[K] {
 	i := slices.IndexFunc(*g, func(o *group[K]) bool { return o.key == key })
 	if i < 0 {
 		i = len(*g)
 		*g = append(*g, &group[K]{key: key})
 	}
-	is := (*g)[i]
-	if is.times++; name != "" && !slices.Contains(is.names, name) {
-		is.names = append(is.names, name)
-	}
-	return is
-}
-
-// say is add for what an event says.
-func (g *groups[K]) say(key K, name string, e *sim.Event) *group[K] {
-	is := g.add(key, name)
-	is.first, is.last = cmp.Or(is.first, e), e
-	return is
+	return (*g)[i].say(name, e)
 }
 
 // each yields pointers to the elements of a slice.

@@ -2,6 +2,7 @@ package framework
 
 import (
 	"slices"
+	"unique"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -11,7 +12,7 @@ import (
 // What filters and scores ask of every node comes first and lies together; none of it is in the node object.
 type NodeInfo struct {
 	node          *corev1.Node
-	taints        []corev1.Taint // nil: none is of effect NoSchedule or NoExecute
+	taints        []corev1.Taint // those of effect NoSchedule or NoExecute
 	soft          bool           // has a taint of effect PreferNoSchedule
 	unschedulable bool
 	full          bool // as many pods as are allowed are there
@@ -83,12 +84,14 @@ func (n *NodeInfo) SetNode(node *corev1.Node) {
 	n.zone.value, n.zone.has = node.Labels[corev1.LabelTopologyZone]
 	n.name, n.unschedulable = node.Name, node.Spec.Unschedulable
 	n.taints, n.soft = nil, false
-	for i := range node.Spec.Taints {
-		if node.Spec.Taints[i].Effect == corev1.TaintEffectPreferNoSchedule {
+	for _, taint := range node.Spec.Taints {
+		if taint.Effect == corev1.TaintEffectPreferNoSchedule {
 			n.soft = true
-		} else {
-			n.taints = node.Spec.Taints
+			continue
 		}
+		// Each pod is compared with the taints of all nodes of a lost zone. Shared texts stay in the processor's cache.
+		taint.Key, taint.Effect = unique.Make(taint.Key).Value(), unique.Make(taint.Effect).Value()
+		n.taints = append(n.taints, taint)
 	}
 	n.Images = nil
 	if len(node.Status.Images) > 0 {
