@@ -187,7 +187,7 @@ func (k *kubectl) say(obj api.Object, done string, dry dryRun) error {
 	if err != nil {
 		return err
 	}
-	if format.Name == "json" && k.printsTypes() {
+	if onlyName := format.Name+format.Template == ""; onlyName || format.Name == "json" && k.printsTypes() {
 		return printer.PrintObj(k.shown(obj), k.Stdout)
 	}
 	return printer.PrintObj(k.content(obj), k.Stdout)
