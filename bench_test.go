@@ -294,9 +294,10 @@ func zoneLoss(b *testing.B, nodes, pods int) {
 
 func largeSpec(nodes int) *spec.Cluster {
 	s := &spec.Cluster{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Stacked, ControlPlanes: 3,
-		Zones:        []string{"a", "b", "c", "d", "e"},
-		LoadBalancer: &spec.LoadBalancer{Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
-		Network:      spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
+		Zones: []string{"a", "b", "c", "d", "e"},
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, On: spec.OnMachines, Check: "/healthz",
+			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
+		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
 	for i := range nodes {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i+1), CPU: "32", Memory: "64Gi"})
 	}

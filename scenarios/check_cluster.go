@@ -21,8 +21,6 @@ import (
 const (
 	maxWorkers       = 5000 // Kubernetes' stated limit of nodes
 	maxMembers       = 9
-	maxBalancers     = 2
-	leastInter       = 100 * time.Millisecond // between health checks: more often, they are all that a run does
 	defaultWorkers   = 2
 	defaultHA        = 3 // control plane nodes and etcd machines where there are several
 	defaultLatency   = 500 * time.Microsecond
@@ -97,12 +95,13 @@ func (c *checker) checkCluster() {
 	}
 	if len(in.Dump) > 0 {
 		c.checkDump(in, s)
+		c.checkLoadBalancer(in, s)
 	} else {
 		c.checkTopology(in, s)
 		c.checkZones(in)
+		c.checkLoadBalancer(in, s)
 		c.checkWorkers(in, s)
 	}
-	c.checkLoadBalancer(in, s)
 	c.checkFlags(in, s)
 	c.checkAddons(in, s)
 }
@@ -207,11 +206,11 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 		return
 	}
 	seen := map[string]bool{spec.Admin: true}
-	if c.hasBalancer(in, s) {
-		seen[spec.BalancerName] = true
-		if in.LoadBalancer != nil && or(in.LoadBalancer.Count, 1) > 1 {
-			seen["lb-2"], seen[spec.SharedName] = true, true
-		}
+	for _, m := range s.Machines() {
+		seen[m.Name] = seen[m.Name] || m.Role == spec.RoleLoadBalancer
+	}
+	if s.Server() != s.FirstControlPlane() {
+		seen[s.Server()] = true
 	}
 	for _, list := range [][]Place{in.ControlPlanes.List, in.Etcd.List} {
 		for i := range list {
@@ -241,54 +240,6 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 			worker.Taints = append(worker.Taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})
 		}
 		s.Workers = append(s.Workers, worker)
-	}
-}
-
-// hasBalancer reports whether there is a load balancer: by default, where there are several control plane nodes.
-func (c *checker) hasBalancer(in *Cluster, s *spec.Cluster) bool {
-	return in.LoadBalancer == nil && s.ControlPlanes > 1 || in.LoadBalancer != nil && !in.LoadBalancer.Off
-}
-
-func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
-	if !c.hasBalancer(in, s) {
-		return
-	}
-	b := in.LoadBalancer
-	if b == nil {
-		b = &LoadBalancer{}
-	}
-	count := or(b.Count, 1)
-	if count < 1 || count > maxBalancers {
-		c.wrong(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
-	}
-	if b.Nopreempt != nil && count == 1 {
-		c.wrong(b.Nopreempt, "nopreempt: this is only for two load balancers that share an address:  count: 2")
-	}
-	for i := range b.Zones {
-		if problems := validation.IsValidLabelValue(b.Zones[i]); b.Zones[i] == "" || problems != nil {
-			c.wrong(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
-		}
-	}
-	for what, count := range map[string]*int{"fall": b.Fall, "rise": b.Rise} { // any order: problems are sorted
-		if count != nil && *count < 1 {
-			c.wrong(count, "%s: %d, want 1 or more", what, *count)
-		}
-	}
-	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: the same
-		if length != nil && *length == 0 {
-			c.wrong(length, "%s: 0, want more than 0", what)
-		}
-	}
-	if b.Inter != nil && *b.Inter > 0 && *b.Inter < leastInter {
-		c.wrong(b.Inter, "inter: %s, want %s or more", Duration(*b.Inter), Duration(leastInter))
-	}
-	// The settings of contract and guide: haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual
-	// 5.2).
-	s.LoadBalancer = &spec.LoadBalancer{Check: b.Check, Inter: or(b.Inter, 2*time.Second), Fall: or(b.Fall, 3),
-		Rise: or(b.Rise, 2), Timeout: or(b.Timeout, time.Hour), Zones: b.Zones,
-		Count: count, NoPreempt: or(b.Nopreempt, false)}
-	if b.Check == "" {
-		s.LoadBalancer.Check = "/healthz"
 	}
 }
 

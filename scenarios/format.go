@@ -134,6 +134,8 @@ type Taint struct{ Key, Value, Effect string }
 // LoadBalancer is true, false or settings.
 type LoadBalancer struct {
 	Off       bool
+	Kind      string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
+	On        string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
 	Check     string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default /healthz"`
 	Inter     *time.Duration `yaml:"inter" doc:"time between checks; default 2s"`
 	Fall      *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default 3"`

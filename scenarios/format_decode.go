@@ -173,8 +173,7 @@ func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
 	case n.Kind == source.Map:
 		d.Decode(n, (*loadBalancerFields)(b))
 	default:
-		d.Problems.At(n, "loadBalancer: %s, want true, false or {check, inter, fall, rise, timeout, count, nopreempt, zones}",
-			n.Describe())
+		d.Problems.At(n, "loadBalancer: %s, want true, false or settings, as {kind: haproxy, count: 2}", n.Describe())
 	}
 }
 

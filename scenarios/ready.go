@@ -102,8 +102,8 @@ func (r *Run) installAddons() error {
 	if release, err := api.ParseRelease(r.Scenario.Spec.Kubernetes); err == nil && release.Minor < 13 {
 		command = "kubeadm alpha phase addon all"
 	}
-	return r.typeIn(shell.NewSession(r.Cluster, first), fmt.Sprintf("%s --control-plane-endpoint %s:6443 "+
-		"--pod-network-cidr 10.244.0.0/16", command, r.Scenario.Spec.Server()), installing)
+	return r.typeIn(shell.NewSession(r.Cluster, first), fmt.Sprintf("%s --control-plane-endpoint %s "+
+		"--pod-network-cidr 10.244.0.0/16", command, r.Scenario.Spec.Endpoint()), installing)
 }
 
 // systemPodsToCome lists the pods of the control plane and of the add-ons that are missing or not ready.

@@ -42,9 +42,6 @@ type probe struct {
 	applications []string // that have answered before somebody typed
 }
 
-// apiPort is kube-apiserver's, on load balancers too (kubeadm's --apiserver-bind-port default).
-const apiPort = 6443
-
 // probeUser may do everything, as the administrator's kubeconfig.
 const probeUser = "kubernetes-admin"
 
@@ -57,7 +54,7 @@ func (r *Run) startProbes() {
 	for i := range r.Scenario.Traffic {
 		p := &probe{run: r, spec: &r.Scenario.Traffic[i], met: newRecord(&r.Scenario.Traffic[i])}
 		p.within = or(p.spec.Timeout, trafficTimeout)
-		p.address = fmt.Sprintf("%s:%d", r.Scenario.Spec.Server(), apiPort)
+		p.address = r.Scenario.Spec.Endpoint()
 		if p.spec.Service != "" {
 			p.target, _ = parseTarget(p.spec.Service) // cannot fail: the scenario was checked
 			p.begins, p.seen = servicesBegin, ^uint64(0)

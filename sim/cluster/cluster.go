@@ -76,12 +76,11 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 			c.installEtcd(h)
 		case spec.RoleWorker:
 			c.installKubelet(h)
-		case spec.RoleLoadBalancer:
-			c.installBalancer(h)
 		case spec.RoleAdmin:
 			c.installAdmin(h)
 			c.finishCluster(h)
 		}
+		c.installBalancer(h)
 	}
 	if s.Restored == nil {
 		c.joinEtcd()

@@ -2,13 +2,9 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"sort"
 	"strings"
-	"time"
 
-	"ksim/sim/cluster/haproxy"
-	"ksim/sim/cluster/keepalived"
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
@@ -48,11 +44,6 @@ func (h *host) packaged(name string, text []byte, program string) {
 func (h *host) service(name string, text []byte) {
 	h.write(systemd.UnitDir+"/"+name+".service", text)
 	_ = h.init.Enable(name) // cannot fail: the file is ours and just written
-}
-
-// server returns the URL that kubeconfigs of workers and administrators name.
-func (c *Cluster) server() string {
-	return fmt.Sprintf("https://%s:%d", c.spec.Server(), phases.APIServerPort)
 }
 
 // installControlPlane installs a control plane: as static pods, or the same commands as services.
@@ -221,49 +212,6 @@ func joinSorted(labels map[string]string) string {
 	}
 	sort.Strings(pairs)
 	return strings.Join(pairs, ",")
-}
-
-func (c *Cluster) installBalancer(h *host) {
-	lb := c.spec.LoadBalancer
-	config := &haproxy.Config{Port: phases.APIServerPort,
-		// Truth/ha; kubeadm's ha-considerations.md: check 10s
-		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
-		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, Inter: lb.Inter, Fall: lb.Fall, Rise: lb.Rise}
-	if lb.Check != "tcp" {
-		config.CheckPath = lb.Check
-	}
-	for _, other := range c.hosts {
-		if other.Role == spec.RoleControlPlane {
-			config.Servers = append(config.Servers, haproxy.ServerConfig{Name: other.Name,
-				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort)})
-		}
-	}
-	h.write(haproxy.ConfigPath, []byte(config.Text()))
-	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+haproxy.ConfigPath,
-		"Restart=always"), "/usr/sbin/haproxy")
-	if c.spec.Shared() {
-		c.installKeepalived(h)
-	}
-}
-
-// sharedIP is the address that load balancers share. chosen: below those of the machines.
-const sharedIP = "10.0.0.10"
-
-// installKeepalived has a load balancer share the address with the others. The first one has it, if it is there.
-// Debian's unit has no Restart=.
-func (c *Cluster) installKeepalived(h *host) {
-	c.dc.AddAddress(spec.SharedName, sharedIP)
-	lb, place := c.spec.LoadBalancer, 0
-	for _, other := range c.hosts[:slices.Index(c.hosts, h)] {
-		if other.Role == spec.RoleLoadBalancer {
-			place++
-		}
-	}
-	config := &keepalived.Config{Name: "VI_1", Master: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
-		Priority: 100 - 10*place, AdvertInt: time.Second, NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
-	h.write(keepalived.ConfigPath, []byte(config.Text()))
-	h.packaged("keepalived", unitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
-		"/usr/sbin/keepalived")
 }
 
 func (c *Cluster) installAdmin(h *host) {

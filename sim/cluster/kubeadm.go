@@ -30,7 +30,7 @@ func installed(err error) { sim.Assert(err == nil, "the installation: %v", err) 
 
 // configuration is what kubeadm init was told.
 func (c *Cluster) configuration() *config.Cluster {
-	made := &config.Cluster{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Server() + ":6443",
+	made := &config.Cluster{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Endpoint(),
 		Networking: config.Networking{PodSubnet: "10.244.0.0/16"}}
 	if !c.stacked() {
 		endpoints := []any{phases.ClientURL("127.0.0.1")} // a service of the same machine
@@ -75,7 +75,7 @@ func peers(hosts []*host) (list []string) {
 
 // node returns what kubeadm knows on a machine.
 func (c *Cluster) node(h *host) *phases.Node {
-	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.server(),
+	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.server(h),
 		First: h == c.hosts[0] && c.spec.Install == spec.Kubeadm}
 	if h.Role == spec.RoleControlPlane {
 		n.Cluster = c.config
@@ -226,7 +226,7 @@ func (c *Cluster) finishCluster(admin *host) {
 	}
 	c.atFirstBoot(admin, func(i *installer) {
 		for _, r := range requests {
-			i.until(c.server(), r)
+			i.until(c.server(admin), r)
 		}
 	})
 }

@@ -74,17 +74,6 @@ type Worker struct {
 	Taints      []corev1.Taint
 }
 
-// LoadBalancer is haproxy in TCP mode on lb-1, or on several machines that share an address by VRRP (keepalived).
-type LoadBalancer struct {
-	Check      string // /healthz | /readyz | /livez | tcp
-	Inter      time.Duration
-	Fall, Rise int
-	Timeout    time.Duration // of idle connections, client and server
-	Count      int           // machines; 0 is 1
-	NoPreempt  bool          // the address stays where it is when lb-1 returns
-	Zones      []string      // their zones, in turn; none: they stand in no zone
-}
-
 // Network is the network between all machines.
 type Network struct {
 	Latency, Jitter, BetweenZones time.Duration
@@ -154,15 +143,7 @@ func (c *Cluster) Machines() []Machine {
 		}
 		all = append(all, Machine{Name: w.Name, Zone: zone, Role: RoleWorker})
 	}
-	if c.LoadBalancer != nil {
-		for i := range max(c.LoadBalancer.Count, 1) {
-			balancer := Machine{Name: fmt.Sprintf("lb-%d", i+1), Role: RoleLoadBalancer}
-			if zones := c.LoadBalancer.Zones; len(zones) > 0 {
-				balancer.Zone = zones[i%len(zones)]
-			}
-			all = append(all, balancer)
-		}
-	}
+	all = append(all, c.balancerMachines()...)
 	return append(all, Machine{Name: Admin, Role: RoleAdmin})
 }
 
@@ -185,9 +166,6 @@ func (c *Cluster) zone(i int) string {
 	return c.Zones[(i-1)%len(c.Zones)]
 }
 
-// Shared reports whether several load balancers share an address.
-func (c *Cluster) Shared() bool { return c.LoadBalancer != nil && c.LoadBalancer.Count > 1 }
-
 // Serves returns the processes of a machine that serve others.
 func (c *Cluster) Serves(m Machine) []string {
 	var all []string
@@ -199,24 +177,8 @@ func (c *Cluster) Serves(m Machine) []string {
 		all = append(all, "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 	case RoleWorker:
 		all = append(all, "kubelet")
-	case RoleLoadBalancer:
-		if all = append(all, "haproxy"); c.Shared() {
-			all = append(all, "keepalived")
-		}
 	}
-	return all
-}
-
-// Server is what kubeconfigs name: the load balancer, the address that several share, or the first control plane where
-// there is none.
-func (c *Cluster) Server() string {
-	switch {
-	case c.Shared():
-		return SharedName
-	case c.LoadBalancer != nil:
-		return BalancerName
-	}
-	return c.FirstControlPlane()
+	return append(all, c.Balancing(m)...)
 }
 
 // FirstControlPlane returns the name of the first control plane machine.

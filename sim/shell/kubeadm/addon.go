@@ -122,7 +122,7 @@ func (r *run) installer(kubernetes *api.Release) *addons.Installer {
 
 // endpoint is the controlPlaneEndpoint of the cluster's configuration.
 func (r *run) endpoint() string {
-	return "https://" + admin.Of(r.Env).Spec().Server() + ":6443"
+	return "https://" + admin.Of(r.Env).Spec().Endpoint()
 }
 
 // addonNames are the add-ons as phases and as ConfigMaps, in the order of their upgrade.

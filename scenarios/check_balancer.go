@@ -1,0 +1,93 @@
+package scenarios
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"ksim/sim/cluster/spec"
+)
+
+// Limits of load balancers. chosen.
+const (
+	maxBalancers = 2
+	leastInter   = 100 * time.Millisecond // between health checks: more often, they are all that a run does
+)
+
+// balancerDefaults returns a kind of load balancer with its defaults, and the settings that apply to it beside kind.
+// It returns nil for a kind that is not modelled.
+func balancerDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
+	switch {
+	case kind == spec.HAProxy && on != spec.OnControlPlanes:
+		// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
+		return &spec.LoadBalancer{On: spec.OnMachines, Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+			Timeout: time.Hour, Count: 1}, "on check inter fall rise timeout count nopreempt zones"
+	}
+	return nil, ""
+}
+
+// checkLoadBalancer fills in the load balancer. By default there is one if there are several control plane nodes.
+func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
+	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
+	if b.Off {
+		return
+	}
+	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
+	lb, settings := balancerDefaults(kind, spec.Placement(b.On))
+	if lb == nil {
+		c.Problems.At(cmp.Or(c.Place(&b.Kind), c.Place(b)), "kind: ksim does not model this load balancer yet")
+		return
+	}
+	c.checkBalancerSettings(b, kind, strings.Fields(settings))
+	c.checkBalancerValues(b)
+	lb.Kind, lb.Check = kind, cmp.Or(b.Check, lb.Check)
+	lb.Inter, lb.Fall, lb.Rise = or(b.Inter, lb.Inter), or(b.Fall, lb.Fall), or(b.Rise, lb.Rise)
+	lb.Timeout, lb.NoPreempt = or(b.Timeout, lb.Timeout), or(b.Nopreempt, false)
+	lb.Count, lb.Zones = min(or(b.Count, lb.Count), maxBalancers), b.Zones
+	s.LoadBalancer = lb
+	if b.Nopreempt != nil && lb.On == spec.OnMachines && !s.Shared() {
+		c.wrong(b.Nopreempt, "nopreempt: this is only for two load balancers that share an address:  count: 2")
+	}
+}
+
+// checkBalancerSettings refuses the settings that belong to other kinds of load balancers.
+func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed []string) {
+	node := c.Place(b)
+	if node == nil {
+		return
+	}
+	for _, p := range node.Meant().Pairs {
+		if key := p.Key.Text; key != "kind" && !slices.Contains(allowed, key) {
+			c.Problems.At(p.Key, "%s: this setting does not apply to this load balancer (%s); allowed: %s", key, kind,
+				listed(allowed))
+		}
+	}
+}
+
+// checkBalancerValues refuses the values that no load balancer can have.
+func (c *checker) checkBalancerValues(b *LoadBalancer) {
+	if count := or(b.Count, 1); count < 1 || count > maxBalancers {
+		c.wrong(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
+	}
+	for i := range b.Zones {
+		if problems := validation.IsValidLabelValue(b.Zones[i]); b.Zones[i] == "" || problems != nil {
+			c.wrong(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
+		}
+	}
+	for what, count := range map[string]*int{"fall": b.Fall, "rise": b.Rise} { // any order: problems are sorted
+		if count != nil && *count < 1 {
+			c.wrong(count, "%s: %d, want 1 or more", what, *count)
+		}
+	}
+	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: the same
+		if length != nil && *length == 0 {
+			c.wrong(length, "%s: 0, want more than 0", what)
+		}
+	}
+	if b.Inter != nil && *b.Inter > 0 && *b.Inter < leastInter {
+		c.wrong(b.Inter, "inter: %s, want %s or more", Duration(*b.Inter), Duration(leastInter))
+	}
+}

@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ksim/sim/cluster/haproxy"
+	"ksim/sim/cluster/keepalived"
+	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/cluster/spec"
+)
+
+// server returns the URL that the kubeconfig files of a machine name.
+func (c *Cluster) server(*host) string { return "https://" + c.spec.Endpoint() }
+
+// installBalancer installs a machine's part of the load balancer, after everything else that the machine has.
+func (c *Cluster) installBalancer(h *host) {
+	for _, program := range c.spec.Balancing(h.Machine) {
+		switch program {
+		case "haproxy":
+			c.installHAProxy(h)
+		case "keepalived":
+			c.installKeepalived(h)
+		}
+	}
+}
+
+// installHAProxy installs haproxy in front of all API servers.
+func (c *Cluster) installHAProxy(h *host) {
+	lb := c.spec.LoadBalancer
+	config := &haproxy.Config{Port: c.spec.Port(),
+		// Truth/ha; kubeadm's ha-considerations.md: check 10s
+		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
+		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, Inter: lb.Inter, Fall: lb.Fall, Rise: lb.Rise}
+	if lb.Check != "tcp" {
+		config.CheckPath = lb.Check
+	}
+	for _, other := range c.hosts {
+		if other.Role == spec.RoleControlPlane {
+			config.Servers = append(config.Servers, haproxy.ServerConfig{Name: other.Name,
+				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort)})
+		}
+	}
+	h.write(haproxy.ConfigPath, []byte(config.Text()))
+	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+haproxy.ConfigPath,
+		"Restart=always"), "/usr/sbin/haproxy")
+}
+
+// sharedIP is the address that load balancers share. chosen: below those of the machines.
+const sharedIP = "10.0.0.10"
+
+// installKeepalived has a load balancer share the address with the others. The first one has it, if it is there.
+// Debian's unit has no Restart=.
+func (c *Cluster) installKeepalived(h *host) {
+	c.dc.AddAddress(spec.SharedName, sharedIP)
+	lb, place := c.spec.LoadBalancer, 0
+	for _, other := range c.hosts[:slices.Index(c.hosts, h)] {
+		if other.Role == spec.RoleLoadBalancer {
+			place++
+		}
+	}
+	config := &keepalived.Config{Name: "VI_1", Master: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
+		Priority: 100 - 10*place, AdvertInt: time.Second, NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
+	h.write(keepalived.ConfigPath, []byte(config.Text()))
+	h.packaged("keepalived", unitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
+		"/usr/sbin/keepalived")
+}
