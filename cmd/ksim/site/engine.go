@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"ksim/cmd/ksim/cli"
 )
@@ -46,6 +47,13 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 	return e, nil
 }
 
+// rarelyRun are packages in which a run spends little time. Without inlining in them, the engine is 1 MB smaller.
+const rarelyRun = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
+github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
+github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
+k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
+cel.dev/cel-go/parser/...`
+
 // build compiles the engine with Go, in the folder of ksim's source: where this program was built, or else the current
 // one.
 func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
@@ -75,7 +83,11 @@ func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	}
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
-	compile := command("build", "-trimpath", "-ldflags=-s -w", "-o", file, source)
+	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
+	for pattern := range strings.FieldsSeq(rarelyRun) {
+		args = append(args, "-gcflags="+pattern+"=-l")
+	}
+	compile := command(append(args, source)...)
 	compile.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0")
 	if said, err := compile.CombinedOutput(); err != nil {
 		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(said))
