@@ -34,6 +34,7 @@ type Result struct {
 	Steps        []StepResult        `json:"steps"`
 	Expectations []ExpectationResult `json:"expectations"`
 	Traffic      []TrafficResult     `json:"traffic"`
+	Guidance     []Crossing          `json:"guidance,omitempty"`
 	Events       []EventResult       `json:"events"`
 }
 
@@ -143,12 +144,17 @@ type TrafficResult struct {
 	Failed        int           `json:"failed"`
 	Late          int           `json:"late"` // of those that went well
 	LongestOutage time.Duration `json:"longestOutage"`
-	Service       string        `json:"-"` // that it asks; "": the API
-	API           string        `json:"-"` // what it asks the API for: write, read, repair, schedule
-	From          string        `json:"-"` // the machine that its requests come from
-	Every         time.Duration `json:"-"` // how often one is sent
-	LateAfter     time.Duration `json:"-"` // how long a request may take before it counts as late
-	Spells        []Spell       `json:"-"` // when requests failed
+	P50           time.Duration `json:"p50"` // of the requests that succeeded; 0 if none did
+	P90           time.Duration `json:"p90"`
+	P99           time.Duration `json:"p99"`
+	Max           time.Duration `json:"max"`
+	Times         Times         `json:"-" text:"-"` // from which the percentiles come
+	Service       string        `json:"-"`          // that it asks; "": the API
+	API           string        `json:"-"`          // what it asks the API for: write, read, repair, schedule
+	From          string        `json:"-"`          // the machine that its requests come from
+	Every         time.Duration `json:"-"`          // how often one is sent
+	LateAfter     time.Duration `json:"-"`          // how long a request may take before it counts as late
+	Spells        []Spell       `json:"-"`          // when requests failed
 }
 
 // MarshalJSON writes times in seconds.

@@ -400,6 +400,7 @@ func (r *Run) Finish() *Result {
 	for _, p := range r.probes {
 		result.Traffic = append(result.Traffic, p.result(end, p.met.finish(end)))
 	}
+	result.Guidance = Guidance(r.Scenario.Spec)
 	return result
 }
 
@@ -422,9 +423,11 @@ func (r *Run) SoFar() *Result {
 // result is what a probe has met up to a time.
 func (p *probe) result(now time.Duration, spells []Spell) TrafficResult {
 	v, t := p.view(now), p.spec
+	var times Times
+	times.Merge(p.met.times) // a copy, because the run may go on
 	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, Late: v.Late, LongestOutage: v.LongestOutage,
 		Service: t.Service, API: t.API, From: p.run.comesFrom(t), Every: or(t.Every, trafficEvery), LateAfter: t.lateAfter(),
-		Spells: spells}
+		Spells: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.Max, Times: times}
 }
 
 // built is a cluster as the command language sees it.

@@ -316,7 +316,8 @@ func (p *probe) tell(s *Spell) {
 // view is what conditions see; an outage that goes on counts up to now.
 func (p *probe) view(now time.Duration) condition.TrafficView {
 	m := &p.met
-	v := condition.TrafficView{OK: m.ok, Failed: m.failed, Late: m.late, Up: m.up, LongestOutage: m.longest}
+	v := condition.TrafficView{OK: m.ok, Failed: m.failed, Late: m.late, Up: m.up, LongestOutage: m.longest,
+		P50: m.times.Percentile(50), P90: m.times.Percentile(90), P99: m.times.Percentile(99), Max: m.times.Percentile(100)}
 	if !m.up && m.failed > 0 {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}

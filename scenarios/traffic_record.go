@@ -35,6 +35,7 @@ type record struct {
 	latest     int  // its number
 	lastOK     time.Duration
 	longest    time.Duration
+	times      Times // of those that went well
 
 	spells []Spell
 	open   bool          // the last spell goes on
@@ -77,6 +78,7 @@ func (r *record) note(s *shot) (news []*Spell) {
 			r.longest = max(r.longest, s.ended-r.lastOK)
 		}
 		r.ok++
+		r.times.Add(s.ended - s.at)
 		r.lastOK = s.ended
 	} else {
 		r.failed++

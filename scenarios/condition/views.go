@@ -60,6 +60,10 @@ type TrafficView struct {
 	Late          int           `json:"late"`
 	Up            bool          `json:"up"`
 	LongestOutage time.Duration `json:"longestOutage"`
+	P50           time.Duration `json:"p50"` // of the requests that succeeded; 0 if none did
+	P90           time.Duration `json:"p90"`
+	P99           time.Duration `json:"p99"`
+	Max           time.Duration `json:"max"`
 	Why           string        `json:"-"` // the last request that failed did
 }
 

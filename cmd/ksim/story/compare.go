@@ -27,7 +27,7 @@ type Comparison struct {
 // Outcome is a figure of a run.
 type Outcome struct {
 	Name string `json:"name"`
-	Unit string `json:"unit"` // time since the start, span, count
+	Unit string `json:"unit"` // time since the start, span, latency, count
 	Amount
 }
 
@@ -163,6 +163,11 @@ func Outcomes(run *Run) (all []Outcome) {
 			add(t.Name+": requests failed", "count", Amount{Value: float64(t.Failed)})
 			add(t.Name+": longest outage", "span", Amount{Value: t.LongestOutage.Seconds()})
 		}
+		for _, p := range percentiles(&t) {
+			if !run.Paused { // they are those of the whole run
+				add(t.Name+": "+p.name, "latency", Amount{Value: p.took.Seconds()})
+			}
+		}
 	}
 	return all
 }
@@ -170,10 +175,20 @@ func Outcomes(run *Run) (all []Outcome) {
 // Differs reports whether the figures differ by more than chance brings.
 func (c *Compared) Differs() bool {
 	apart, least := math.Abs(c.A.Value-c.B.Value), noticeable.Seconds()
-	if c.Unit == "count" {
+	switch c.Unit {
+	case "count":
 		least = max(c.A.Value, c.B.Value) / 10
+	case "latency": // chosen: it matters which API server gets more of the requests, and that is chance
+		least = max(c.A.Value, c.B.Value)/4 + time.Millisecond.Seconds()
 	}
 	return c.A.None != c.B.None || apart > least
+}
+
+// Slower reports whether requests take longer in one of the runs. The longest request does not count: that is chance.
+func (c *Comparison) Slower() bool {
+	return first(c.Outcomes, func(o *Compared) bool {
+		return o.Unit == "latency" && !strings.HasSuffix(o.Name, ": max") && o.A.None == o.B.None && o.Differs()
+	}) != nil
 }
 
 // noticeable is from when on a difference in time is one. chosen: heartbeats come every ten seconds, so chance alone

@@ -68,6 +68,7 @@ type Run struct {
 	Notes        []scenarios.Note // up to Duration, in order
 	Expectations []scenarios.ExpectationResult
 	Traffic      []scenarios.TrafficResult
+	Guidance     []scenarios.Crossing
 }
 
 // Date returns what clocks show at a time since the start.
@@ -415,7 +416,7 @@ func Of(r *scenarios.Run, result *scenarios.Result, recorder *Recorder) *Run {
 		Passed: result.Verdict != scenarios.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
 		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().Told(), Log: r.Kernel.Trace(), Result: result}
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // Clean changes them
-	run.Traffic = slices.Clone(result.Traffic)
+	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
 	run.Notes = upTo(s.Notes, func(n scenarios.Note) bool { return n.At > run.Duration })
 	recorder.Fill(run)
 	return run

@@ -30,6 +30,8 @@ type Figure struct {
 	Median float64 `json:"median"`
 	Max    float64 `json:"max"`
 	Mean   float64 `json:"mean"`
+
+	latency bool // it is the time of a request
 }
 
 // Spread measures runs of one scenario with different seeds: when each expectation was decided, when each step ran,
@@ -80,6 +82,12 @@ func Spread(runs []*Run) []Figure {
 		met("ok", "", func(t *scenarios.TrafficResult) float64 { return float64(t.OK) })
 		met("failed", "", func(t *scenarios.TrafficResult) float64 { return float64(t.Failed) })
 		met("longest outage", "s", func(t *scenarios.TrafficResult) float64 { return t.LongestOutage.Seconds() })
+		for n, p := range percentiles(&probe) {
+			add("traffic "+probe.Name+": "+p.name, "s", func(run *Run) (float64, string, bool) {
+				return percentiles(&run.Traffic[i])[n].took.Seconds(), scenarios.Pass, run.Traffic[i].OK > 0
+			})
+			figures[len(figures)-1].latency = true
+		}
 	}
 	return figures
 }
@@ -128,7 +136,8 @@ var Asked = template.FuncMap{
 	"enough": Quorum.Enough, "figure": Figure.Text, "first": (*Comparison).First, "held": (*Run).Held,
 	"limit": (*drill.Drill).Limit, "ofTraffic": Figure.OfTraffic, "seconds": time.Duration.Seconds,
 	"silences": (*Run).Silences, "told": (*drill.Drill).Told, "totals": (*Run).Totals,
-	"unexamined": (*drill.Result).NotExamined, "verdict": Figure.Verdict, "word": (*Run).Word,
+	"unexamined": (*drill.Result).NotExamined, "verdict": Figure.Verdict, "word": (*Run).Word, "took": Took,
+	"slower": (*Comparison).Slower,
 }
 
 // fill writes a report from its template. There the tones are functions.
@@ -206,6 +215,8 @@ func (f Figure) Text(value float64) string {
 	switch {
 	case f.Runs == 0:
 		return "-"
+	case f.latency:
+		return Amount{Value: value}.Text("latency")
 	case f.Unit == "s":
 		return clockTenths(time.Duration(value * float64(time.Second)))
 	}
@@ -227,6 +238,10 @@ func (a Amount) Text(unit string) string {
 		return Clock(d)
 	case unit == "span" && d == 0:
 		return "none"
+	case unit == "latency" && d == 0: // no request succeeded
+		return "-"
+	case unit == "latency":
+		return layout.Whole(scenarios.Latency(d))
 	case unit == "span":
 		return Span(d)
 	}

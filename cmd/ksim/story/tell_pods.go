@@ -234,6 +234,28 @@ func Reasons(s *scenarios.Spell) string {
 	return list(said, 3)
 }
 
+// percentile is one of the figures that say how long the successful requests of a probe took.
+type percentile struct {
+	name string
+	took time.Duration
+}
+
+func percentiles(t *scenarios.TrafficResult) []percentile {
+	return []percentile{{"p50", t.P50}, {"p90", t.P90}, {"p99", t.P99}, {"max", t.Max}}
+}
+
+// Took says how long the successful requests of a probe took: p50 4.2 ms, p90 6 ms, p99 31 ms, max 1.2 s.
+func Took(t *scenarios.TrafficResult) string {
+	if t.OK == 0 {
+		return ""
+	}
+	var said []string
+	for _, p := range percentiles(t) {
+		said = append(said, layout.Whole(p.name+" "+scenarios.Latency(p.took)))
+	}
+	return strings.Join(said, ", ")
+}
+
 // Totals sums up the results of a probe.
 func (r *Run) Totals(t *scenarios.TrafficResult) string {
 	sent := t.OK + t.Failed

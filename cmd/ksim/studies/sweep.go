@@ -80,9 +80,10 @@ func (o *Sweep) Do(s *cli.Streams, words []string) {
 
 // column is what came of a scenario with one value for each setting.
 type column struct {
-	Set     []string `json:"set"` // name=value
-	Run     string   `json:"run"`
-	Figures []figure `json:"figures"`
+	Set      []string             `json:"set"` // name=value
+	Run      string               `json:"run"`
+	Figures  []figure             `json:"figures"`
+	Guidance []scenarios.Crossing `json:"guidance,omitempty"`
 }
 
 type figure struct {
@@ -102,7 +103,7 @@ func try(s *scenarios.Scenario, seed uint64, look func(time.Duration) bool) *col
 		}
 	}
 	o := cli.Got(story.Play(&free, seed, scenarios.Options{Quiet: true, Progress: look}))
-	c := &column{}
+	c := &column{Guidance: o.Guidance}
 	for _, e := range o.Expectations {
 		until := story.Amount{Value: e.T.Seconds()}
 		if e.Verdict == scenarios.Fail {
@@ -187,6 +188,7 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 			}
 		}
 	}
+	rows = append(rows, guidanceRows(columns)...)
 	page.Say("%s: a run for each value", scenario)
 	const titles = 32
 	fit := max((page.Width-titles)/(widest+2), 1)
@@ -201,8 +203,49 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 		page.Say("")
 		page.Table(part)
 	}
+	sayGuidance(page, columns)
 	page.Say("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
 		"seconds.\n\nTo see the first of the runs:\n  %s", layout.Whole(columns[0].Run))
+}
+
+// firstCrossings returns each topic of guidance as the first column that crosses it has it, and those columns.
+func firstCrossings(columns []*column) (crossings []scenarios.Crossing, where []*column) {
+	for _, c := range columns {
+		for _, g := range c.Guidance {
+			if !slices.ContainsFunc(crossings, func(known scenarios.Crossing) bool { return known.Topic == g.Topic }) {
+				crossings, where = append(crossings, g), append(where, c)
+			}
+		}
+	}
+	return crossings, where
+}
+
+// guidanceRows has a row for each topic of guidance that any column crosses.
+func guidanceRows(columns []*column) (rows [][]string) {
+	crossings, _ := firstCrossings(columns)
+	for _, crossed := range crossings {
+		if rows == nil {
+			rows = [][]string{{""}, {"PUBLISHED GUIDANCE"}}
+		}
+		cells := []string{crossed.Topic}
+		for _, c := range columns {
+			cell := "met"
+			if slices.ContainsFunc(c.Guidance, func(g scenarios.Crossing) bool { return g.Topic == crossed.Topic }) {
+				cell = "not met"
+			}
+			cells = append(cells, cell)
+		}
+		rows = append(rows, cells)
+	}
+	return rows
+}
+
+// sayGuidance explains each topic of guidance for the first column that crosses it.
+func sayGuidance(page layout.Page, columns []*column) {
+	crossings, where := firstCrossings(columns)
+	for i, g := range crossings {
+		page.Say("\nWith %s: %s %s (%s)", strings.Join(where[i].Set, ", "), g.Says, g.Beyond, g.Source)
+	}
 }
 
 // text writes the figure of a row for people.

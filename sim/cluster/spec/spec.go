@@ -41,7 +41,8 @@ type Cluster struct {
 	Examiner      bool          // there is a machine, ExaminerName, from which the cluster is examined
 	LoadBalancer  *LoadBalancer // nil: none, clients talk to cp-1
 	Network       Network
-	Fsync         time.Duration
+	Fsync         time.Duration     // the median
+	FsyncP99      time.Duration     // 0: every fsync takes the same time
 	Age           time.Duration     // how long before the machines are switched on the certificates were made
 	Flags         map[string][]Flag // by component, in the order of the file
 	Restored      *Restored         // nil: a new cluster
@@ -164,6 +165,25 @@ func (c *Cluster) zone(i int) string {
 		return ""
 	}
 	return c.Zones[(i-1)%len(c.Zones)]
+}
+
+// RoundTrip returns the median round trip between the two etcd members that are farthest apart; 0 for a single member.
+func (c *Cluster) RoundTrip() (longest time.Duration) {
+	var zones []string
+	for _, m := range c.Machines() {
+		if !m.Member {
+			continue
+		}
+		for _, zone := range zones {
+			way := c.Network.Latency
+			if zone != m.Zone && c.Network.BetweenZones > 0 {
+				way = c.Network.BetweenZones
+			}
+			longest = max(longest, 2*way+c.Network.Jitter)
+		}
+		zones = append(zones, m.Zone)
+	}
+	return longest
 }
 
 // Serves returns the processes of a machine that serve others.

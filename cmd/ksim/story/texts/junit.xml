@@ -8,6 +8,10 @@
       <property name="traffic.{{xml .Name}}.ok" value="{{.OK}}"></property>
       <property name="traffic.{{xml .Name}}.failed" value="{{.Failed}}"></property>
       <property name="traffic.{{xml .Name}}.longestOutage" value="{{seconds .LongestOutage}}"></property>
+      <property name="traffic.{{xml .Name}}.p50" value="{{seconds .P50}}"></property>
+      <property name="traffic.{{xml .Name}}.p90" value="{{seconds .P90}}"></property>
+      <property name="traffic.{{xml .Name}}.p99" value="{{seconds .P99}}"></property>
+      <property name="traffic.{{xml .Name}}.max" value="{{seconds .Max}}"></property>
 {{- end}}
     </properties>
 {{- end}}
