@@ -83,7 +83,9 @@ func cleanNode(node *corev1.Node, notes *notes) {
 	})
 	for _, c := range node.Status.Conditions {
 		if c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
-			notes.add("nodes that are not Ready in the real cluster (%s) are Ready in the copy: it has more room", node.Name)
+			node.Spec.Unschedulable = true
+			notes.add("nodes that are not Ready in the real cluster (%s) are Ready in the copy, but cordoned: they keep "+
+				"their pods and take no new ones", node.Name)
 		}
 	}
 }
