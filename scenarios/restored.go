@@ -91,8 +91,9 @@ func (c *checker) checkDump(in *Cluster, s *spec.Cluster) {
 
 // FromDump makes the scenario of a cluster that was printed with kubectl get, to which manifests are applied. Its
 // parameters: lose=node/a, zone/b or control-plane/c switches machines off after a minute, drain=node/a drains a node
-// then, for=20m is how long the look goes on after that. All workloads are to have their pods in the end. Its error is
-// a *source.Problems, or says which parameter is wrong.
+// then, for=20m is how long the look goes on after that, add=a:2 gives the cluster two copies of the node a from the
+// start. All workloads are to have their pods in the end. Its error is a *source.Problems, or says which parameter is
+// wrong.
 func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error) {
 	var names []string
 	for _, f := range d.Files {
@@ -100,6 +101,15 @@ func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error)
 	}
 	first := names[0]
 	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(strings.TrimSuffix(first, path.Ext(first))), "-"), "-")
+	for _, p := range set {
+		if p.Name != "add" {
+			continue
+		}
+		var err error
+		if d, err = d.With(p.Value); err != nil {
+			return nil, fmt.Errorf("add: %w", err)
+		}
+	}
 	happens, set, err := happening(d, set)
 	if err != nil {
 		return nil, err
@@ -181,9 +191,9 @@ const lookLonger = 10 * time.Second
 
 // happening writes the steps and the length of a dump's scenario, and returns the parameters that are left.
 func happening(d *dump.Dump, set []Param) (text string, left []Param, err error) {
-	values := map[string]string{"lose": "", "drain": "", "for": "10m"}
+	values := map[string]string{"lose": "", "drain": "", "add": "", "for": "10m"}
 	for _, p := range set {
-		if slices.Contains([]string{"lose", "drain", "for"}, p.Name) {
+		if _, own := values[p.Name]; own {
 			values[p.Name] = p.Value
 		} else {
 			left = append(left, p)

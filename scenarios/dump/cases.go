@@ -72,7 +72,7 @@ func (d *Dump) Masters() []string {
 func (d *Dump) Zones() []string {
 	var zones []string
 	for _, node := range d.nodes {
-		if zone := zoneOf(node); zone != "" && !slices.Contains(zones, "zone/"+zone) {
+		if zone := ZoneOf(node); zone != "" && !slices.Contains(zones, "zone/"+zone) {
 			zones = append(zones, "zone/"+zone)
 		}
 	}

@@ -92,8 +92,8 @@ func isMaster(node *corev1.Node) bool {
 	return false
 }
 
-// zoneOf returns the zone of a node, "" if it has none.
-func zoneOf(node *corev1.Node) string {
+// ZoneOf returns the zone of a node, "" if it has none.
+func ZoneOf(node *corev1.Node) string {
 	if zone := node.Labels[corev1.LabelTopologyZone]; zone != "" {
 		return zone
 	}
@@ -123,10 +123,10 @@ func (d *Dump) Fill(s *spec.Cluster) error {
 			return fmt.Errorf("a node is called %s; that is the name of a machine that every simulated cluster has", node.Name)
 		}
 		if isMaster(node) {
-			masters = append(masters, spec.Place{Name: node.Name, Zone: zoneOf(node)})
+			masters = append(masters, spec.Place{Name: node.Name, Zone: ZoneOf(node)})
 			continue
 		}
-		s.Workers = append(s.Workers, spec.Worker{Name: node.Name, Zone: zoneOf(node)})
+		s.Workers = append(s.Workers, spec.Worker{Name: node.Name, Zone: ZoneOf(node)})
 	}
 	if d.managed {
 		s.Install = spec.Systemd

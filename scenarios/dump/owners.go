@@ -149,15 +149,18 @@ func (d *Dump) statefulSetOf(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.S
 
 // onItsNodes has a DaemonSet want pods on the nodes that have one.
 func (d *Dump) onItsNodes(set *appsv1.DaemonSet) *appsv1.DaemonSet {
-	on := corev1.NodeSelectorRequirement{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn}
 	var terms []corev1.NodeSelectorTerm
 	for _, pod := range d.owned[set.UID] {
-		on.Values = []string{pod.Spec.NodeName}
-		terms = append(terms, corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{on}})
+		terms = append(terms, onNode(pod.Spec.NodeName))
 	}
 	set.Spec.Template.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 		RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: terms}}}
 	return set
+}
+
+func onNode(name string) corev1.NodeSelectorTerm {
+	return corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{
+		{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{name}}}}
 }
 
 // podLabels are those of a pod that its owner's template does not have.
