@@ -115,11 +115,19 @@ func (t *tally) blocked(node string) []Blocked {
 			if budget.Namespace != pod.Namespace || budget.Status.DisruptionsAllowed > 0 || !selects(budget, pod) {
 				continue
 			}
-			list = append(list, Blocked{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), fmt.Sprintf(
-				"%d of %d healthy pods must stay", budget.Status.DesiredHealthy, budget.Status.CurrentHealthy)})
+			list = append(list, Blocked{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), wants(budget)})
 		}
 	}
 	return list
+}
+
+// wants says why a budget allows no eviction.
+func wants(budget *policyv1.PodDisruptionBudget) string {
+	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
+	if healthy < desired {
+		return fmt.Sprintf("wants %d healthy pods and has %d", desired, healthy)
+	}
+	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
 }
 
 func selects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {

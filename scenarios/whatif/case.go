@@ -2,7 +2,8 @@
 // the cluster once for each such thing.
 //
 // A Case is one of them: which workloads fall below the number of pods that they want and for how long, which pods find
-// no place, which budgets hold a drain up. It is the answer of the run that its command shows.
+// no place, which budgets hold a drain up. It is the answer of the run that its command shows. Measure adds the
+// Capacity: what is left, how many more nodes would be enough, and what no number of nodes would cure.
 //
 // It leaves out how the cluster is read (package dump), and who decides which runs go side by side.
 //
@@ -27,6 +28,7 @@ type Case struct {
 	Workloads     []Workload `json:"workloads"`         // that had too few pods for a while, the worst first
 	BlockedDrains []Blocked  `json:"blockedDrains"`
 	NotReady      []Absent   `json:"notReady,omitempty"` // before it: pods that are Ready in the real cluster
+	Capacity      *Capacity  `json:"capacity,omitempty"` // only Measure finds it out
 	Run           string     `json:"run"`                // the command that shows it
 }
 
@@ -66,8 +68,9 @@ func (c *Case) Name() string {
 	return c.Lost
 }
 
-// Event is what is to happen: Set is the parameter of scenarios.FromDump, lose or drain.
-type Event struct{ Set, To string }
+// Event is what is to happen: Set is the parameter of scenarios.FromDump, lose or drain. Add is its parameter
+// add: nodes that the cluster is given beforehand.
+type Event struct{ Set, To, Add string }
 
 // effort is how many nodes all runs may have together. chosen: a minute on two cores for clusters of up to 100 nodes, a
 // few minutes for larger ones.
@@ -78,13 +81,18 @@ const effort = 20000
 // others there are.
 func Events(d *dump.Dump) (all []Event, left int) {
 	nodes := d.Workers(max(20, effort/2/d.Nodes()))
+	for _, thing := range Decisive(d) {
+		if strings.HasPrefix(thing, "node/") && !slices.Contains(nodes, thing) {
+			nodes = append(nodes, thing)
+		}
+	}
 	pairs := d.Pairs()
 	pairs = pairs[:min(len(pairs), len(nodes))]
 	for _, thing := range slices.Concat(nodes, d.Masters(), pairs, d.Zones()) {
-		all = append(all, Event{"lose", thing})
+		all = append(all, Event{Set: "lose", To: thing})
 	}
 	for _, node := range nodes {
-		all = append(all, Event{"drain", node})
+		all = append(all, Event{Set: "drain", To: node})
 	}
 	return all, d.Nodes() - len(d.Masters()) - len(nodes)
 }
@@ -92,18 +100,28 @@ func Events(d *dump.Dump) (all []Event, left int) {
 // Play runs a copy of the cluster in which one thing happens, and looks on for a while. progress is that of
 // scenarios.Options. An error means that it could not be run.
 func Play(d *dump.Dump, e Event, look time.Duration, progress func(time.Duration) bool) (*Case, error) {
+	t, err := e.begin(d, look, progress)
+	if err != nil {
+		return nil, err
+	}
+	defer t.run.Kernel.Close()
+	return t.lookOn(d, e, look)
+}
+
+// begin runs a copy of the cluster up to the moment before the event. The run can go on for length after it.
+func (e Event) begin(d *dump.Dump, length time.Duration, progress func(time.Duration) bool) (*tally, error) {
 	s, err := scenarios.FromDump(d, nil, scenarios.Param{Name: e.Set, Value: e.To},
-		scenarios.Param{Name: "for", Value: look.String()})
+		scenarios.Param{Name: "add", Value: e.Add}, scenarios.Param{Name: "for", Value: length.String()})
 	if err != nil {
 		return nil, err
 	}
 	s.Expect = nil // they say less than what is measured here
-	t, err := begin(s, progress)
-	if err != nil {
-		return nil, err
-	}
+	return begin(s, progress)
+}
+
+// lookOn lets the event happen, and counts for a while.
+func (t *tally) lookOn(d *dump.Dump, e Event, look time.Duration) (*Case, error) {
 	r, c := t.run, &Case{BlockedDrains: []Blocked{}, NotReady: t.notReady(d)}
-	defer r.Kernel.Close()
 	for !r.Ended() && r.Now() < scenarios.LostAt+look {
 		if err := r.Step(); err != nil {
 			return nil, err

@@ -46,7 +46,7 @@ type Exposure struct {
 // nodes as Events; left is how many others there are.
 func MaintenanceEvents(d *dump.Dump) (all []Event, left int) {
 	for _, master := range d.Masters() {
-		all = append(all, Event{"drain", strings.Replace(master, "control-plane/", "node/", 1)})
+		all = append(all, Event{Set: "drain", To: strings.Replace(master, "control-plane/", "node/", 1)})
 	}
 	events, left := Events(d)
 	for _, e := range events {

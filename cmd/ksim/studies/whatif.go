@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,12 +26,12 @@ import (
 
 // Whatif is what `ksim whatif` is asked.
 type Whatif struct {
-	Filename, Lose, Drain, Require []string
-	For                            time.Duration // the run after each loss, or an upgrade
-	Output                         cli.Choice
-	Save                           cli.File
-	Maintenance                    bool
-	Shards                         `text:"-"`
+	Filename, Lose, Drain, Add, Require []string
+	For                                 time.Duration // the run after each loss, or an upgrade
+	Output                              cli.Choice
+	Save                                cli.File
+	Maintenance                         bool
+	Shards                              `text:"-"`
 }
 
 // LookFor is how long a run goes on after a loss, if nothing else is asked for.
@@ -77,6 +78,7 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) {
 		cli.WriteJSON(s.Out, found)
 	} else {
 		t := outlookText{Whatif: o, outlook: &found, Nodes: d.Nodes(), Pods: d.Pods}
+		t.Added = cli.Got(d.With(strings.Join(o.Add, ","))).Nodes() - t.Nodes
 		t.write(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)})
 	}
 	cli.Check(unsaved)
@@ -91,6 +93,7 @@ func (o *Whatif) check() {
 	cli.Refuse(!o.Maintenance && o.Save.Path != "", "--save: there is only a plan to save with --maintenance")
 	cli.Refuse(o.Maintenance && len(o.Lose) > 0,
 		"--lose: nothing is lost with --maintenance; --drain names the nodes of the plan")
+	cli.Refuse(o.Maintenance && len(o.Add) > 0, "--add: no nodes are added with --maintenance")
 	cli.Refuse(o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade),
 		"--for: %s, want %s to %s with --maintenance", o.For, scenarios.Duration(shortestUpgrade),
 		scenarios.Duration(longestUpgrade))
@@ -126,6 +129,8 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int) {
 		_, err := d.Target(e.To)
 		cli.Refuse(err != nil, "--%s: %v", e.Set, err)
 	}
+	_, err := d.With(strings.Join(o.Add, ","))
+	cli.Refuse(err != nil, "--add: %v", err)
 	switch {
 	case list != nil:
 		return list, 0
@@ -138,22 +143,44 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int) {
 // play runs a copy of the cluster for each event, and returns the worst first.
 func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*whatif.Case {
 	var runs []string // the commands that show them
-	for _, e := range events {
-		set := []string{e.Set + "=" + e.To}
-		if o.For != LookFor {
-			set = append(set, "for="+scenarios.Duration(o.For))
-		}
-		runs = append(runs, runOf(o.Filename, set))
+	for i := range events {
+		events[i].Add = strings.Join(o.Add, ",")
+		runs = append(runs, o.command(events[i], o.For))
+	}
+	measured := o.Lose
+	if measured == nil {
+		measured = whatif.Decisive(d)
 	}
 	cases := playAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
-		c, err := whatif.Play(d, events[i], o.For, work.Look)
-		if err == nil {
-			c.Run = runs[i]
+		e, play := events[i], whatif.Play
+		if e.Set == "lose" && slices.Contains(measured, e.To) {
+			play = whatif.Measure
 		}
-		return c, err
+		c, err := play(d, e, o.For, work.Look)
+		if err != nil {
+			return nil, err
+		}
+		if c.Run = runs[i]; c.Capacity != nil {
+			e.Add = whatif.Added(e.Add, c.Capacity.Add)
+			settled := time.Duration(math.Ceil(c.Capacity.Settled/60)) * time.Minute
+			c.Capacity.Run = o.command(e, max(o.For, settled))
+		}
+		return c, nil
 	})
 	whatif.Sort(cases)
 	return cases
+}
+
+// command returns the command that shows an event, and so much time after it.
+func (o *Whatif) command(e whatif.Event, look time.Duration) string {
+	set := []string{e.Set + "=" + e.To}
+	if e.Add != "" {
+		set = append(set, "add="+e.Add)
+	}
+	if look != LookFor {
+		set = append(set, "for="+scenarios.Duration(look))
+	}
+	return runOf(o.Filename, set)
 }
 
 // notReady says which pods are Ready in the real cluster and not in its copy. All runs begin with the same copy.
@@ -186,13 +213,18 @@ func (o *Whatif) requirements() (all []*requirement) {
 	return all
 }
 
-// demand tells which cases do not meet the requirements.
+// demand tells which cases do not meet the requirements. What is required of the capacity applies to the cases that
+// have one, and there must be some.
 func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) {
-	met := true
+	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
 		for _, c := range cases {
-			if value := r.Of(c); value.Err != "" {
+			value := r.Of(c)
+			if value.Err != "" && c.Capacity == nil && measured && strings.Contains(r.String(), "capacity") {
+				continue
+			}
+			if value.Err != "" {
 				broken = append(broken, c.Name()+" ("+value.Err+")")
 			} else if !value.Holds {
 				broken = append(broken, c.Name())
@@ -218,8 +250,8 @@ var words = template.FuncMap{"count": story.Count, "span": span, "short": short,
 type outlookText struct {
 	*Whatif
 	*outlook
-	Nodes, Pods int
-	Missing     []*reason // why pods are not back in the end, with the workloads and the cases
+	Nodes, Added, Pods int
+	Missing            []*reason // why pods are not back in the end, with the workloads and the cases
 
 	// What failures do:
 	Losses       []*whatif.Case
@@ -227,6 +259,7 @@ type outlookText struct {
 	Pairs        []*whatif.Case
 	Budgets      []*reason // with the nodes that they hold up
 	Drains, Free int       // nodes that were drained, and how many of them budgets let go
+	Capacity     capacityText
 
 	// What the upgrade of all nodes does:
 	Gone, Blocked []string // workloads without a pod for a time; nodes, by budgets
@@ -288,6 +321,7 @@ func (t *outlookText) losses() {
 		}
 	}
 	t.missing(t.Cases)
+	t.capacities()
 }
 
 // hit says how many workloads have no pod left for how long, or else how many others have fewer than they want: 5 for
