@@ -25,8 +25,33 @@ func balancerDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer,
 		// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
 		return &spec.LoadBalancer{On: spec.OnMachines, Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 			Timeout: time.Hour, Count: 1}, "on check inter fall rise timeout count nopreempt zones"
+	case kind == spec.DNS:
+		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // chosen: the default of most DNS providers
+	case kind == spec.AWS: // "Health checks for your target groups", 2022
+		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
+			cloudSettings
+	case kind == spec.Azure: // "Load Balancer health probes": the least that it allows
+		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
+			cloudSettings
+	case kind == spec.GCP: // gcloud compute health-checks create
+		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinItself},
+			cloudSettings
 	}
 	return nil, ""
+}
+
+const cloudSettings = "check inter fall rise hairpin"
+
+// proxyDefaults is balancerDefaults for a proxy on each node; the values are kubespray's (v2.28).
+func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
+	switch proxy {
+	case "haproxy":
+		return &spec.LoadBalancer{Proxy: proxy, Check: "/healthz", Inter: 15 * time.Second, Fall: 2, Rise: 2,
+			Timeout: 5 * time.Minute}, "proxy check inter fall rise timeout"
+	case "k3s":
+		return &spec.LoadBalancer{Proxy: "k3s-agent"}, "proxy"
+	}
+	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout"
 }
 
 // checkLoadBalancer fills in the load balancer. By default there is one if there are several control plane nodes.
@@ -37,6 +62,9 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	}
 	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
 	lb, settings := balancerDefaults(kind, spec.Placement(b.On))
+	if kind == spec.PerNode {
+		lb, settings = proxyDefaults(b.Proxy)
+	}
 	if lb == nil {
 		c.Problems.At(cmp.Or(c.Place(&b.Kind), c.Place(b)), "kind: ksim does not model this load balancer yet")
 		return
@@ -47,7 +75,12 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	lb.Inter, lb.Fall, lb.Rise = or(b.Inter, lb.Inter), or(b.Fall, lb.Fall), or(b.Rise, lb.Rise)
 	lb.Timeout, lb.NoPreempt = or(b.Timeout, lb.Timeout), or(b.Nopreempt, false)
 	lb.Count, lb.Zones = min(or(b.Count, lb.Count), maxBalancers), b.Zones
+	lb.TTL, lb.Hairpin = or(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
 	s.LoadBalancer = lb
+	if kind.Cloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
+		c.Problems.At(cmp.Or(c.Place(&b.Hairpin), c.Place(b)), "the only control plane node would never reach its own "+
+			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")
+	}
 	if b.Nopreempt != nil && lb.On == spec.OnMachines && !s.Shared() {
 		c.wrong(b.Nopreempt, "nopreempt: this is only for two load balancers that share an address:  count: 2")
 	}

@@ -144,6 +144,9 @@ type LoadBalancer struct {
 	Count     *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
 	Nopreempt *bool          `yaml:"nopreempt" doc:"that address stays with lb-2 when lb-1 returns"`
 	Zones     []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
+	Proxy     string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
+	TTL       *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
+	Hairpin   string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when an API server's node calls it"`
 }
 
 // Network is the network between all machines.
@@ -178,7 +181,7 @@ type FileText struct {
 type Traffic struct {
 	Name    string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
 	Service string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
-	API     string         `yaml:"api" oneof:"write|read|repair|schedule" doc:"what to ask the API for"`
+	API     string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
 	Every   *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
 	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s"`
 	Late    *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`

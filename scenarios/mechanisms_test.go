@@ -53,6 +53,7 @@ var missed = []missing{
 	{"partial disruption", midway, "all-workers-off", "not marked for deletion"},
 	{"container restart", midway, "master-loss", "restarts the crashed container"},
 	{"balancer check", midway, "active-active", "at most one request fails"},
+	{"hairpin", midway, "cloud-hairpin", "a third of the requests from cp-1 fail"},
 	{"address takeover", midway, "two-balancers", "lb-2 takes over"},
 	{"upgrade policy", always, "one-minor-at-a-time", "cannot install a newer release"},
 	{"drain refusal", midway, "what-drain-refuses", "a refused drain evicts nothing"},

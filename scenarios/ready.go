@@ -103,7 +103,7 @@ func (r *Run) installAddons() error {
 		command = "kubeadm alpha phase addon all"
 	}
 	return r.typeIn(shell.NewSession(r.Cluster, first), fmt.Sprintf("%s --control-plane-endpoint %s "+
-		"--pod-network-cidr 10.244.0.0/16", command, r.Scenario.Spec.Endpoint()), installing)
+		"--pod-network-cidr 10.244.0.0/16", command, r.Scenario.Spec.ProxyEndpoint()), installing)
 }
 
 // systemPodsToCome lists the pods of the control plane and of the add-ons that are missing or not ready.

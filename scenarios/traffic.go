@@ -17,6 +17,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/containerd"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
 )
@@ -55,6 +56,11 @@ func (r *Run) startProbes() {
 		p := &probe{run: r, spec: &r.Scenario.Traffic[i], met: newRecord(&r.Scenario.Traffic[i])}
 		p.within = or(p.spec.Timeout, trafficTimeout)
 		p.address = r.Scenario.Spec.Endpoint()
+		for _, m := range r.Scenario.Spec.Machines() {
+			if m.Name == p.spec.From && m.Role != spec.RoleAdmin {
+				p.address = r.Scenario.Spec.EndpointOf(m)
+			}
+		}
 		if p.spec.Service != "" {
 			p.target, _ = parseTarget(p.spec.Service) // cannot fail: the scenario was checked
 			p.begins, p.seen = servicesBegin, ^uint64(0)
@@ -111,11 +117,36 @@ func (p *probe) tick() {
 		p.decide(s, p.missing)
 		return
 	}
-	if p.spec.forPods() {
+	switch {
+	case p.spec.forPods():
 		p.askForPod(s)
-		return
+	case p.spec.API == "heartbeat":
+		p.decide(s, p.silentWorker())
+	default:
+		p.send(s, p.request(s))
 	}
-	p.send(s, p.request(s))
+}
+
+// heartbeatTimeout is the default timeout of a probe of heartbeats. chosen: a kubelet sends one every 10 s.
+const heartbeatTimeout = 15 * time.Second
+
+// silentWorker names a worker whose kubelet runs, but has had no heartbeat confirmed within the timeout; "" if there is
+// none. It sends no request: the kubelets' own are the probes.
+func (p *probe) silentWorker() string {
+	k, within := p.run.Kernel, or(p.spec.Timeout, heartbeatTimeout)
+	for _, worker := range p.run.Scenario.Spec.Workers {
+		for _, process := range p.run.Cluster.Machine(worker.Name).Processes() {
+			kubelet, ok := process.View().(interface{ Heartbeat() sim.Time })
+			if !ok {
+				continue
+			}
+			if last := max(kubelet.Heartbeat(), process.Started()); k.Now().Sub(last) > within {
+				k.Because(process.Machine().Absent(process.Name, last))
+				return "no heartbeat from " + worker.Name + " for " + inWords(within)
+			}
+		}
+	}
+	return ""
 }
 
 // written is a ConfigMap of a probe that writes.

@@ -64,7 +64,9 @@ type Event struct {
 //	ZoneStateChanged       Name: the zone; How: its state; Count of Of nodes are not ready
 //	ContainerDied          Name: the container; Count: its exit status; How: more of it, if known: OOMKilled
 //	Unhealthy              Name: the container; How: Liveness, Readiness, Startup
-//	ServerDown, ServerUp   Count of Of servers take new connections
+//	ServerDown, ServerUp   Count of Of servers take new connections; How: ConnectionFailed, TunnelBroken where no
+//	                       health check says so, FailsOpen: none is left, and all get connections; Name: proxies,
+//	                       if each node has one
 //	EvictionRefused        Related: the budget; Count of Of pods that it wants healthy are
 //	PodGone                Wait: how much longer than the pod's grace period it took, by its machine's clock
 //	BecameLeader           Count: the term

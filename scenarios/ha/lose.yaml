@@ -19,6 +19,9 @@ lesson: |
   other way round, the API cannot learn that the worker is dead, and some of the requests fail until the load balancer
   is back.
 
+  `--set from=worker-1` sends the requests to the API from inside the cluster. That matters with `stacked-3-per-node`, where only
+  the nodes have a load balancer.
+
 params:
   topology: stacked-3
   fail: cp-1                 # one part, or several that fail one after the other; with a comma between them: together
@@ -27,6 +30,7 @@ params:
   settle: 7m                 # long enough for the pods of a dead node to be replaced, after 50 s + 300 s
   replicas: 3                # of the application
   spread: ScheduleAnyway     # over the workers, as far as possible; DoNotSchedule: or not at all
+  from: admin                # the machine that sends the requests to the API
 
 cluster: {topology: "${topology}"}
 manifests:
@@ -53,10 +57,10 @@ manifests:
     spec: {selector: {app: shop}, ports: [{port: 80}]}
 
 traffic:
-  - {name: write, api: write, timeout: 2s}
-  - {name: read, api: read, timeout: 2s}
-  - {name: repair, api: repair, every: 10s}
-  - {name: schedule, api: schedule, every: 10s}
+  - {name: write, api: write, timeout: 2s, from: "${from}"}
+  - {name: read, api: read, timeout: 2s, from: "${from}"}
+  - {name: repair, api: repair, every: 10s, from: "${from}"}
+  - {name: schedule, api: schedule, every: 10s, from: "${from}"}
   - {name: app, service: shop, every: 500ms, timeout: 2s, from: admin}
 
 steps:

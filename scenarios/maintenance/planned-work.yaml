@@ -71,7 +71,10 @@ steps:
       for it in ${machines}; do
         if [ ${work} = upgrade ]; then
           repository $it
-          ssh $it "apt-get install -y kubeadm='${release}-*' && kubeadm upgrade $how" || exit 1
+          tries=0 # behind a cloud's load balancer, some connections of a control plane node time out
+          until ssh $it "apt-get install -y kubeadm='${release}-*' && kubeadm upgrade $how"; do
+            [ $((++tries)) -lt 10 ] || exit 1
+          done
           drained $it
           ssh $it "apt-get install -y kubelet='${release}-*' && systemctl daemon-reload && systemctl restart kubelet"
           how=node

@@ -5,17 +5,28 @@ import (
 	"slices"
 	"time"
 
-	"ksim/sim/cluster/haproxy"
+	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/keepalived"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/spec"
 )
 
 // server returns the URL that the kubeconfig files of a machine name.
-func (c *Cluster) server(*host) string { return "https://" + c.spec.Endpoint() }
+func (c *Cluster) server(h *host) string { return "https://" + c.spec.EndpointOf(h.Machine) }
 
 // installBalancer installs a machine's part of the load balancer, after everything else that the machine has.
 func (c *Cluster) installBalancer(h *host) {
+	switch kind := c.spec.Balancer(); {
+	case kind == spec.PerNode:
+		for _, program := range c.spec.Balancing(h.Machine) {
+			c.installLocalProxy(h, program)
+		}
+		return
+	case kind == spec.DNS && h.Name == spec.Admin:
+		c.installRecord()
+	case kind.Cloud() && h.Name == spec.Admin:
+		c.installCloud(h)
+	}
 	for _, program := range c.spec.Balancing(h.Machine) {
 		switch program {
 		case "haproxy":
@@ -26,24 +37,29 @@ func (c *Cluster) installBalancer(h *host) {
 	}
 }
 
-// installHAProxy installs haproxy in front of all API servers.
-func (c *Cluster) installHAProxy(h *host) {
+// balancerConfig returns the configuration of a haproxy in front of all API servers.
+func (c *Cluster) balancerConfig() *balancer.Config {
 	lb := c.spec.LoadBalancer
-	config := &haproxy.Config{Port: c.spec.Port(),
+	config := &balancer.Config{Port: c.spec.Port(),
 		// Truth/ha; kubeadm's ha-considerations.md: check 10s
 		ConnectTimeout: 5 * time.Second, CheckTimeout: 10 * time.Second,
 		IdleTimeout: lb.Timeout, Retries: 1, Redispatch: true, Inter: lb.Inter, Fall: lb.Fall, Rise: lb.Rise}
 	if lb.Check != "tcp" {
 		config.CheckPath = lb.Check
 	}
-	for _, other := range c.hosts {
+	for _, other := range c.core {
 		if other.Role == spec.RoleControlPlane {
-			config.Servers = append(config.Servers, haproxy.ServerConfig{Name: other.Name,
+			config.Servers = append(config.Servers, balancer.ServerConfig{Name: other.Name,
 				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort)})
 		}
 	}
-	h.write(haproxy.ConfigPath, []byte(config.Text()))
-	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+haproxy.ConfigPath,
+	return config
+}
+
+// installHAProxy installs haproxy in front of all API servers.
+func (c *Cluster) installHAProxy(h *host) {
+	h.write(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
+	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,
 		"Restart=always"), "/usr/sbin/haproxy")
 }
 

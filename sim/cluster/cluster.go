@@ -93,6 +93,7 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 	if s.Examiner {
 		c.examiner = c.addHost(spec.Machine{Name: spec.ExaminerName, Role: spec.RoleAdmin})
 		c.installAdmin(c.examiner)
+		c.installBalancer(c.examiner)
 		c.examiner.machine.Translate(c.enter)
 		c.examiner.machine.PowerOn()
 	}

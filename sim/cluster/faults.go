@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
 	"ksim/sim/cluster/spec"
@@ -331,7 +332,7 @@ func (f *faults) LoseDisk(machine string) error {
 	}
 	f.happen("machine/"+machine, "DiskLost", "the content of the disk of %s is gone", machine)
 	f.cluster.world.diskLost(machine)
-	disk, stays := m[0].Disk(), []string{packages.StatusFile, phases.ProxyConf}
+	disk, stays := m[0].Disk(), []string{packages.StatusFile, phases.ProxyConf, balancer.K3sPath}
 	if f.cluster.spec.Install == spec.Kubeadm {
 		disk.Remove("/etc/kubernetes")
 		disk.Remove("/root")

@@ -226,7 +226,7 @@ func (c *Cluster) finishCluster(admin *host) {
 	}
 	c.atFirstBoot(admin, func(i *installer) {
 		for _, r := range requests {
-			i.until(c.server(admin), r)
+			i.until("https://"+c.spec.Endpoint(), r)
 		}
 	})
 }

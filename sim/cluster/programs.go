@@ -9,8 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"ksim/sim/api"
+	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/containerd"
-	"ksim/sim/cluster/haproxy"
 	"ksim/sim/cluster/keepalived"
 	"ksim/sim/cluster/kubelet"
 	"ksim/sim/cluster/kubeproxy"
@@ -137,7 +137,11 @@ func (c *Cluster) executables(h *host) systemd.Executables {
 func (c *Cluster) packaged(h *host, name string) systemd.Program {
 	switch installed := packages.Release(h.machine, "kubelet"); {
 	case name == "haproxy":
-		return haproxy.Main
+		return balancer.HAProxy
+	case name == "nginx":
+		return balancer.Nginx
+	case name == "k3s-agent":
+		return balancer.K3s
 	case name == "keepalived":
 		return keepalived.Main
 	case h.proxy == nil || h.runtime == nil && name != proxyProgram:

@@ -76,7 +76,7 @@ func (c *Cluster) createMissing(proc *sim.Proc, p *hardware.Process, container *
 
 // clientsOf returns a client that sees everything, and one that may write what the container's ServiceAccount may.
 func (c *Cluster) clientsOf(p *hardware.Process, container *containerd.Container) (reader, writer api.Client) {
-	config := controlplane.ClientConfig{Server: c.server(c.hosts[0]), User: "kubernetes-admin",
+	config := controlplane.ClientConfig{Server: c.server(c.byName[p.Machine().Name]), User: "kubernetes-admin",
 		UserAgent: container.Program()}
 	reader = c.Client(p, config)
 	config.As = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.Account}

@@ -214,12 +214,15 @@ func (t *Transport) Silence(since sim.Time) sim.EventID {
 
 // silence returns the event that explains why a dial gets no answer.
 func (d *dialing) silence() sim.EventID {
+	if d.attempt != nil {
+		return d.attempt.silence()
+	}
 	b := blame{since: d.began}
 	if d.floating != nil {
 		d.floating.lost(&b, d.to)
 	}
 	if d.to == nil {
-		return b.by
+		return cmp.Or(b.by, d.dropped)
 	}
 	b.consider(d.to.off)
 	b.consider(d.to.frost)

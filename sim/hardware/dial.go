@@ -21,6 +21,10 @@ func (p *Process) Dial(addr string, within time.Duration, done func(*Conn, error
 
 func (p *Process) dial(addr string, within time.Duration, routed func(*Machine), done func(*Conn, error)) *dialing {
 	d := &dialing{process: p, done: done, addr: addr, began: p.Kernel().Now()}
+	if addresses := p.machine.resolved(addr); len(addresses) > 0 {
+		d.serial(addresses, within, routed, nil)
+		return d
+	}
 	return d.begin(within, routed)
 }
 
@@ -59,7 +63,8 @@ type dialing struct {
 	behind   string    // the address behind that machine; "": its own
 	toPort   int
 	passedOn bool        // the machine that it first went to has sent it on
-	dropped  sim.EventID // why the filter has dropped the last SYN
+	dropped  sim.EventID // why the filter or a Steering has dropped the last SYN
+	attempt  *dialing    // of a name with a Record: the dial of its current address
 	attempts int
 	accepted bool // a SYN has got through
 	began    sim.Time
@@ -89,7 +94,12 @@ func (d *dialing) find() error {
 		d.to, d.ip = d.floating.next(m), d.floating.ip
 		return nil
 	}
-	if d.ip = host; m.translate != nil {
+	d.ip = host
+	if choose := m.dc.steered[host]; choose != nil {
+		d.to, d.dropped = choose(m, port)
+		return nil
+	}
+	if m.translate != nil {
 		to, verdict := d.translate(host, port)
 		switch verdict {
 		case Rejected:
@@ -126,6 +136,9 @@ func (d *dialing) error(err error) error {
 }
 
 func (d *dialing) cancel() {
+	if d.attempt != nil {
+		d.attempt.cancel()
+	}
 	d.done = nil
 	d.deadline.Stop()
 	d.retry.Stop()

@@ -48,6 +48,8 @@ type Datacenter struct {
 	floating  map[string]*floating // by name and by address
 	addresses []*floating
 	groups    map[string][]member // of multicast
+	names     map[string]*dnsName
+	steered   map[string]Steering // by address
 }
 
 // NetworkConfig says how the network behaves without faults. Times are one-way.

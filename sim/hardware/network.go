@@ -215,7 +215,7 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 // resetBetween resets every connection between two machines, as a rejecting firewall does with the next packet.
 func (d *Datacenter) resetBetween(a, b *Machine) {
 	for _, s := range a.owners() {
-		s.resetTo(b)
+		s.resetTo(b, "")
 	}
 }
 

@@ -24,6 +24,7 @@ type Process struct {
 	alive   bool
 	stopped bool // SIGSTOP
 	since   sim.Time
+	started sim.Time
 	onTerm  func()
 	isInit  bool // the first process of a container
 	waiters []exitWaiter
@@ -79,7 +80,7 @@ func (m *Machine) Visit(name string, main func(*Process)) *Process {
 
 func (m *Machine) start(name string, list *[]*Process, main func(*Process)) *Process {
 	m.pids++
-	p := &Process{Name: name, PID: 300 + m.pids, machine: m, alive: m.up}
+	p := &Process{Name: name, PID: 300 + m.pids, machine: m, alive: m.up, started: m.dc.kernel.Now()}
 	p.scope = m.scope.Child(name).Label(m.Name, name)
 	p.sockets.machine, p.sockets.scope, p.sockets.process = m, p.scope, p
 	if !m.up {
@@ -106,6 +107,9 @@ func (p *Process) Scope() *sim.Scope { return p.scope }
 
 // Kernel returns the kernel.
 func (p *Process) Kernel() *sim.Kernel { return p.scope.Kernel() }
+
+// Started returns when the process was started.
+func (p *Process) Started() sim.Time { return p.started }
 
 // Alive reports whether the process has not ended.
 func (p *Process) Alive() bool { return p.alive }

@@ -54,10 +54,10 @@ func (m *Machine) owners() []*Sockets {
 	return append(all, m.sockets...)
 }
 
-// resetTo resets the connections to a machine.
-func (s *Sockets) resetTo(m *Machine) {
+// resetTo resets the connections to a machine: those that were dialled to an address, or all if that is "".
+func (s *Sockets) resetTo(m *Machine, dialled string) {
 	for _, c := range append([]*Conn(nil), s.ends...) {
-		if c.peer.machine == m {
+		if c.peer.machine == m && (dialled == "" || c.remote == dialled) {
 			for _, end := range [...]*Conn{c, c.peer} {
 				end.scope.After(loopback, "rejected", func() { end.fail(ErrReset) })
 			}
@@ -179,6 +179,9 @@ func (m *Machine) Lookup(name string) string {
 // of Services do not answer, because kube-proxy's rules are for their ports only.
 func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) {
 	ip = m.Lookup(host)
+	if addresses := m.dc.Resolve(ip).Addresses; len(addresses) > 0 {
+		ip = addresses[0]
+	}
 	to, net := m.dc.byName[ip], &m.dc.net
 	address, invalid := netip.ParseAddr(ip)
 	switch shared := m.dc.floating[ip]; {

@@ -19,6 +19,8 @@ type TransportConfig struct {
 	// Routed, if set, is told of each connection where its packets go, once translated: to nil if nowhere. It is for
 	// observers, as a look into the kernel's connection tracking.
 	Routed func(to *Machine)
+	// Lost, if set, is told when a connection has ended.
+	Lost func(error)
 }
 
 // Transport is an HTTP/2 client: it keeps one connection an address, dials when there is none, and gives one up that
@@ -311,6 +313,9 @@ func (cc *clientConn) end(err error) {
 		if call.of.conn == cc && call.of.id == call.id { // and not another request in its memory
 			call.of.finish(nil, err)
 		}
+	}
+	if lost := cc.host.transport.config.Lost; lost != nil {
+		lost(err)
 	}
 }
 

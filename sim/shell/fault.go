@@ -87,6 +87,8 @@ var faultComponents = [...]string{
 	"containerd",
 	"haproxy",
 	"keepalived",
+	"nginx",
+	"k3s-agent",
 }
 
 // plan is a fault as it was typed.

@@ -124,7 +124,12 @@ func (w *world) chooseCluster() {
 		w.members = numbered("etcd", pick(w, 1, 3, 3, 3, 3, 5))
 		w.cluster += fmt.Sprintf(", topology: external, etcd: %d", len(w.members))
 	}
-	if len(w.controlPlanes) > 1 {
+	// Some load balancers need no machine. Not all of them end idle connections, which old clients need: see below.
+	others := []string{"per-node", "per-node, proxy: haproxy", "per-node, proxy: k3s", "dns", "aws, hairpin: works",
+		"azure, hairpin: works", "gcp"}
+	if len(w.controlPlanes) > 1 && w.minor >= 20 && w.seed%3 == 0 {
+		w.cluster += ", loadBalancer: {kind: " + others[w.seed/3%uint64(len(others))] + "}"
+	} else if len(w.controlPlanes) > 1 {
 		w.balancers = numbered("lb", pick(w, 1, 1, 1, 2))
 		// Before v1.20 clients send no pings. Only the balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).

@@ -258,7 +258,9 @@ func (f *frame) outside(inside []string) (all []string) {
 // behind returns the facts about what a probe depends on: an API server, or a Service with one of its pods.
 func (f *frame) behind(t *scenarios.TrafficResult) facts {
 	about := facts{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
-		"Balancers": f.named(func(m truth.Machine) bool { return slices.Contains(m.Processes, "haproxy") })}
+		"Balancers": f.named(func(m truth.Machine) bool { // not the proxy that a node has for itself
+			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy")
+		})}
 	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // of shop/web:80
 	namespace, name := parts[len(parts)-2], parts[len(parts)-1]
 	service, ok := f.history.Object(api.Services, namespace, name, f.now).(*corev1.Service)

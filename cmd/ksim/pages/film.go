@@ -132,7 +132,7 @@ func (f *Film) machines(run *story.Run, at func(sim.Time) float64) {
 	}
 	for _, m := range run.Before.Machines {
 		does := ""
-		if slices.Contains(m.Processes, "haproxy") {
+		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") {
 			does = "load balancer of the API"
 		} else if !slices.Contains(m.Processes, "kubelet") && slices.Contains(m.Processes, "etcd") {
 			does = "etcd"

@@ -170,6 +170,9 @@ ServerDown:
   rank: rest
   past: "gets no more requests: {its health check fails|their health checks fail}"
   next: gets no more requests from the load balancer
+ServerDown/ConnectionFailed:
+  past: "{is|are} skipped for 10 s at a time: a connection has failed"
+ServerDown/TunnelBroken: {past: "gets no more requests: the agent's tunnel {to it is|to them is} broken"}
 ServerUp:
   tone: repair
   rank: rest

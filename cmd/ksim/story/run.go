@@ -425,7 +425,8 @@ func Of(r *scenarios.Run, result *scenarios.Result, recorder *Recorder) *Run {
 // Sends says what a probe sends: requests to the Service web from worker-2, 5 a second.
 func Sends(t *scenarios.TrafficResult) string {
 	what := cmp.Or(map[string]string{"write": "writes to the API", "read": "reads from the API",
-		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node"}[t.API],
+		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node",
+		"heartbeat": "checks that every worker's heartbeats reach the API"}[t.API],
 		"requests to the Service "+t.Service)
 	if t.From != "" && t.From != spec.Admin {
 		what += " from " + t.From

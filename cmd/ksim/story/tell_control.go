@@ -31,7 +31,10 @@ func tellEtcd(m *memory, s *Scene) []Line {
 
 // tellBalancer tells which API servers get requests from a load balancer.
 func tellBalancer(m *memory, s *Scene) []Line {
-	if s.events[len(s.events)-1].Count == 0 {
+	switch last := s.events[len(s.events)-1]; {
+	case last.How == "FailsOpen":
+		return []Line{{Loss, "no API server counts as healthy, so requests are sent to all of them"}}
+	case last.Count == 0 && last.How == "":
 		return []Line{{Loss, "no API server passes its health check: requests are sent to none"}}
 	}
 	return tellMessages(m, s)
@@ -142,7 +145,7 @@ var (
 	podEnd      = topic{"pod end", 5 * time.Second, onNode, tellMessages, "node"}
 	unnoticed   = topic{"unnoticed", 2 * time.Second, always("nodes"), tellMessages, ""}
 	leadership  = topic{"leadership", 10 * time.Second, ofMachine, tellMessages, ""}
-	balancing   = topic{"balancing", 5 * time.Second, ofMachine, tellBalancer, ""}
+	balancing   = topic{"balancing", 5 * time.Second, ofBalancer, tellBalancer, ""}
 	upgrading   = topic{"upgrading", 90 * time.Second, ofMachine, tellUpgrade, ""}
 	etcdGroup   = topic{"etcd", 2 * time.Second, always("etcd"), tellEtcd, "member"}
 	plain       = topic{"plain", 2 * time.Second, ofObject, tellMessages, ""}
@@ -184,6 +187,9 @@ func ofMachine(_ *memory, e *sim.Event) string {
 	}
 	return cmp.Or(e.Machine, properName(e.Component))
 }
+
+// ofBalancer tells what the proxies of all nodes do as one scene.
+func ofBalancer(m *memory, e *sim.Event) string { return cmp.Or(e.Name, ofMachine(m, e)) }
 
 func ofObject(m *memory, e *sim.Event) string {
 	of := kind(e.Object)

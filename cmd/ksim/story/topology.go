@@ -17,7 +17,8 @@ type Topology struct {
 	Title    string          `json:"title"`
 	Machines []PlacedMachine `json:"machines"`
 	Etcd     Quorum          `json:"etcd"`
-	Address  []string        `json:"address"` // the machines at which clients reach the API
+	Address  []string        `json:"address"`           // the machines at which clients reach the API
+	Through  string          `json:"through,omitempty"` // how, if these machines have no load balancer
 	Single   []SinglePoint   `json:"singlePointsOfFailure"`
 }
 
@@ -48,7 +49,7 @@ type SinglePoint struct {
 
 // TopologyOf examines a cluster.
 func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
-	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}}
+	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: through(cluster)}
 	for _, m := range cluster.Machines() {
 		if m.Role == spec.RoleAdmin {
 			continue
@@ -57,7 +58,8 @@ func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 			t.Etcd.Members++
 		}
 		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.Serves(m)})
-		if m.Role == spec.RoleLoadBalancer || m.Name == cluster.Server() {
+		if m.Role == spec.RoleLoadBalancer || m.Name == cluster.Server() ||
+			m.Role == spec.RoleControlPlane && (cluster.Balancer() == spec.DNS || cluster.Balancer().Cloud()) {
 			t.Address = append(t.Address, m.Name)
 		}
 	}
@@ -72,6 +74,21 @@ func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 		}
 	}
 	return t
+}
+
+// through says how clients reach the API servers where the load balancer has no address on a machine.
+func through(c *spec.Cluster) string {
+	switch kind, lb := c.Balancer(), c.LoadBalancer; {
+	case kind == spec.PerNode:
+		return "from outside; each worker asks all API servers through its own " + lb.Proxy
+	case kind == spec.DNS:
+		return "by one name; nothing takes a dead one out of the DNS"
+	case kind.Cloud():
+		return fmt.Sprintf("through the cloud's load balancer, which is assumed never to fail; it checks %s every %s "+
+			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), Span(lb.Inter),
+			Count(lb.Fall, "failure"))
+	}
+	return ""
 }
 
 func (t *Topology) zones() (all []string) {
@@ -93,6 +110,8 @@ func (t *Topology) lose(failed string, lost func(*PlacedMachine) bool) {
 	switch {
 	case !reached && len(t.Machines)-len(left) > 1:
 		because = append(because, list(t.Address, 8)+", the only way to the API")
+	case !reached && t.Through != "" && len(t.Address) == 1:
+		because = append(because, "the only way to the API from outside")
 	case !reached:
 		because = append(because, "the only way to the API")
 	case running("kube-apiserver") == 0:
@@ -176,10 +195,10 @@ func (t *Topology) inside(zone string, style Style) [][]string {
 		row := []string{style.paint(tone, m.Name), style.paint(Explain, brief.Replace(strings.Join(m.Runs, ", ")))}
 		switch {
 		case m.Zone != zone:
-		case m.runs("haproxy"):
-			balancers = append(balancers, row)
 		case m.runs("kubelet"):
 			workers = append(workers, row)
+		case m.runs("haproxy"):
+			balancers = append(balancers, row)
 		default:
 			planes = append(planes, row)
 		}

@@ -71,9 +71,9 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 }
 
 // lastWords words why a component ended: what is wrong with its flags stands there plainly, all else as an error of
-// klog (component-base/cli/run.go, v1.23 to v1.36). HAProxy has no klog.
+// klog (component-base/cli/run.go, v1.23 to v1.36). HAProxy and nginx have no klog.
 func lastWords(why string) string {
-	if strings.HasPrefix(why, "Error: ") || strings.HasPrefix(why, "[ALERT]") {
+	if strings.HasPrefix(why, "Error: ") || strings.HasPrefix(why, "[ALERT]") || strings.HasPrefix(why, "nginx: ") {
 		return why
 	}
 	return fmt.Sprintf("%q err=%q", "command failed", why)

@@ -20,6 +20,18 @@ const (
 	GCP        Kind = "gcp"
 )
 
+// Cloud reports whether it is a cloud's load balancer, which is no machine and never fails.
+func (k Kind) Cloud() bool { return k == AWS || k == Azure || k == GCP }
+
+// Hairpin says what a control plane node gets when it calls a cloud's load balancer.
+type Hairpin string
+
+// The hairpins. With any other, the node is a client like all others.
+const (
+	HairpinFails  Hairpin = "fails"  // no answer, if the connection comes back to the node
+	HairpinItself Hairpin = "itself" // always its own API server
+)
+
 // Placement says which machines run the load balancer.
 type Placement string
 
@@ -40,6 +52,9 @@ type LoadBalancer struct {
 	Count      int           // of machines, with OnMachines; 0 is 1
 	NoPreempt  bool          // the address stays where it is when the first machine returns
 	Zones      []string      // of these machines, in turn; none: they stand in no zone
+	Proxy      string        // the program on each node, with PerNode: nginx | haproxy | k3s-agent
+	TTL        time.Duration // of the record, with DNS
+	Hairpin    Hairpin       // of a cloud
 }
 
 // APIPort is the port of the API servers.
@@ -77,6 +92,8 @@ func (c *Cluster) Shared() bool {
 // Balancing returns the processes of the load balancer that run on a machine.
 func (c *Cluster) Balancing(m Machine) []string {
 	switch {
+	case c.hasLocalProxy(m):
+		return []string{c.LoadBalancer.Proxy}
 	case m.Role != RoleLoadBalancer:
 		return nil
 	case c.Shared():
@@ -85,13 +102,18 @@ func (c *Cluster) Balancing(m Machine) []string {
 	return []string{"haproxy"}
 }
 
+// hasLocalProxy reports whether a machine reaches the API through a proxy of its own. Control plane nodes need none.
+func (c *Cluster) hasLocalProxy(m Machine) bool {
+	return c.Balancer() == PerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
+}
+
 // Server returns the name under which administrators reach the API: the load balancer, the address that several
-// machines share, or the first control plane node if there is no load balancer.
+// machines share, or the first control plane node if there is no load balancer for them.
 func (c *Cluster) Server() string {
 	switch {
-	case c.Shared():
+	case c.Shared(), c.Balancer() == DNS, c.Balancer().Cloud():
 		return SharedName
-	case c.LoadBalancer != nil:
+	case c.LoadBalancer != nil && c.Balancer() != PerNode:
 		return BalancerName
 	}
 	return c.FirstControlPlane()
@@ -102,3 +124,19 @@ func (c *Cluster) Port() int { return APIPort }
 
 // Endpoint returns Server with its port, which is kubeadm's controlPlaneEndpoint: lb-1:6443.
 func (c *Cluster) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }
+
+// EndpointOf returns where the kubelet and kube-proxy of a machine reach the API. That is Endpoint, unless each node
+// has a proxy of its own; control plane nodes then ask their own API server.
+func (c *Cluster) EndpointOf(m Machine) string {
+	switch {
+	case c.hasLocalProxy(m):
+		return fmt.Sprintf("127.0.0.1:%d", APIPort)
+	case c.Balancer() == PerNode && m.Role == RoleControlPlane:
+		return fmt.Sprintf("%s:%d", m.Name, APIPort)
+	}
+	return c.Endpoint()
+}
+
+// ProxyEndpoint returns what the ConfigMap of the add-on kube-proxy names. Where each node has a proxy of its own,
+// kubespray puts 127.0.0.1 there.
+func (c *Cluster) ProxyEndpoint() string { return c.EndpointOf(Machine{Role: RoleWorker}) }

@@ -27,6 +27,7 @@ type options struct {
 	eventTTL            time.Duration
 	leaseReuse          int64 // --lease-reuse-duration-seconds
 	watchCache          bool
+	anonymousAuth       bool
 	shutdownDelay       time.Duration
 	watchTermination    time.Duration
 	livezGrace          time.Duration
@@ -63,6 +64,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.DurationVar(&o.compactionInterval, "etcd-compaction-interval", 5*time.Minute, "")
 	f.DurationVar(&o.eventTTL, "event-ttl", time.Hour, "")
 	f.Int64Var(&o.leaseReuse, "lease-reuse-duration-seconds", 60, "")
+	f.BoolVar(&o.anonymousAuth, "anonymous-auth", true, "")
 	f.BoolVar(&o.watchCache, "watch-cache", true, "")
 	f.IntVar(&o.defaultWatchCacheSz, "default-watch-cache-size", 100, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
@@ -164,7 +166,7 @@ var acceptedFlags = []string{
 
 // acceptedSwitches are real flags without a value that change nothing here.
 var acceptedSwitches = []string{
-	"aggregator-reject-forwarding-redirect", "allow-metric-labels-manifest", "allow-privileged", "anonymous-auth",
+	"aggregator-reject-forwarding-redirect", "allow-metric-labels-manifest", "allow-privileged",
 	"audit-log-batch-throttle-enable", "audit-log-compress", "audit-log-truncate-enabled",
 	"audit-webhook-batch-throttle-enable", "audit-webhook-truncate-enabled", "contention-profiling",
 	"disable-http2-serving", "emulation-forward-compatible", "enable-bootstrap-token-auth",

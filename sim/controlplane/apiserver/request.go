@@ -65,6 +65,10 @@ func (s *Server) handle(call *hardware.Call) {
 		call.Fail(err)
 		return
 	}
+	if !s.options.anonymousAuth && isAnonymous(r) {
+		call.Fail(apierrors.NewUnauthorized("Unauthorized"))
+		return
+	}
 	if err := s.authorize(r); err != nil {
 		refuse(call, r, err)
 		return
@@ -397,6 +401,11 @@ func onlyHeartbeat(obj, old *corev1.Node) bool {
 		}
 	}
 	return true
+}
+
+// isAnonymous reports whether a request has no credentials, as those of health checks.
+func isAnonymous(r *api.Request) bool {
+	return r.Token == "" && (r.User == "" || r.User == anonymousUser && (r.As == nil || r.As.User == anonymousUser))
 }
 
 // authorize lets everybody pass once the authorizer knows its roles. Before, with RBAC, only the API server itself and

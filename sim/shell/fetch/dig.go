@@ -16,8 +16,8 @@ import (
 // a question once on the same socket. Leaves out: types other than A and PTR; that BusyBox from 1.29 on also prints
 // the search domains that fail, and does not use them for names with a dot.
 
-// recordTTL is that of kubeadm's Corefile, in seconds.
-const recordTTL = 30
+// recordTTL is that of kubeadm's Corefile.
+const recordTTL = 30 * time.Second
 
 // findPatiently is find with attempts of their own, each of which says how it has failed.
 func (r *resolver) findPatiently(name string, attempts int) (found record, ok bool) {
@@ -183,7 +183,7 @@ func dig(c *call) int {
 	var answers []string
 	add := func(name, kind, value string) {
 		if !d.short {
-			value = fmt.Sprintf("%s. %d IN %s\t%s", name, recordTTL, kind, value)
+			value = fmt.Sprintf("%s. %d IN %s\t%s", name, cmp.Or(found.ttl, recordTTL)/time.Second, kind, value)
 		}
 		answers = append(answers, value+"\n")
 	}

@@ -147,6 +147,7 @@ type record struct {
 	name      string
 	alias     string // CNAME or PTR
 	addresses []string
+	ttl       time.Duration // 0: that of the cluster's DNS
 }
 
 // find asks for the candidates of a name until one exists. Errors: those of ask.
@@ -224,6 +225,9 @@ func (r *resolver) lookUp(server, full string) record {
 	found, cluster := record{name: full}, admin.Of(r.Env)
 	if m := cluster.Machine(full); m != nil && m.Name == full {
 		found.addresses = []string{m.IP()}
+	}
+	if site := r.Env.Machine.Datacenter().Resolve(full); len(site.Addresses) > 0 {
+		found.addresses, found.ttl = site.Addresses, site.TTL
 	}
 	if !inCluster(server) {
 		return found

@@ -30,6 +30,8 @@ func Programs() []*program.Program {
 		}},
 		{Name: "nslookup", Usage: "nslookup NAME [SERVER]", Help: "ask for the address of a name", Run: nslookup},
 		{Name: "dig", Usage: "dig [@SERVER] NAME [+short] [+search] [+tcp]", Help: "the same, in more detail", Run: dig},
+		{Name: "nsupdate", Usage: "nsupdate [FILE]", Run: nsupdate,
+			Help: "change the addresses of a name: update add NAME TTL A ADDRESS, update delete NAME A ADDRESS, send"},
 		{Name: "tar", Usage: "tar -c|-x|-t [-zv] -f FILE [-C DIR] [NAME...]", Help: "create and unpack archives", Run: tar},
 		{Name: "sha256sum", Usage: "sha256sum [--check] [FILE...]", Help: "check a downloaded file", Run: sha256sum},
 	}

@@ -70,7 +70,8 @@ func isInside(c *call, u *url.URL) (address string, inside bool) {
 		return address, err == nil
 	}
 	_, err := netip.ParseAddr(name)
-	return name, err == nil || name == "localhost" || admin.Of(c.Env).Machine(name) != nil
+	_, hasRecord := c.Env.Machine.Datacenter().Record(name)
+	return name, err == nil || hasRecord || name == "localhost" || admin.Of(c.Env).Machine(name) != nil
 }
 
 // shown is the URL as both programs write it.

@@ -120,9 +120,9 @@ func (r *run) installer(kubernetes *api.Release) *addons.Installer {
 			DNSDomain: r.text("service-dns-domain")}}
 }
 
-// endpoint is the controlPlaneEndpoint of the cluster's configuration.
+// endpoint is where kube-proxy reaches the API.
 func (r *run) endpoint() string {
-	return "https://" + admin.Of(r.Env).Spec().Endpoint()
+	return "https://" + admin.Of(r.Env).Spec().ProxyEndpoint()
 }
 
 // addonNames are the add-ons as phases and as ConfigMaps, in the order of their upgrade.

@@ -1,4 +1,4 @@
-package haproxy
+package balancer
 
 import (
 	"testing"
@@ -34,8 +34,8 @@ func newSite(t *testing.T) *site {
 	config := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: time.Hour, CheckTimeout: 10 * time.Second,
 		Retries: 1, Redispatch: true, CheckPath: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Servers: []ServerConfig{{"cp-1", "cp-1:6443"}, {"cp-2", "cp-2:6443"}}}
-	require.NoError(t, s.dc.Machine("lb-1").Disk().WriteFile(ConfigPath, []byte(config.Text())))
-	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) { Main(p, []string{"-f", ConfigPath}) })
+	require.NoError(t, s.dc.Machine("lb-1").Disk().WriteFile(HAProxyPath, []byte(config.Text())))
+	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) { HAProxy(p, []string{"-f", HAProxyPath}) })
 	s.client = s.dc.Machine("admin").Start("client", func(*hardware.Process) {})
 	s.until(t, time.Second)
 	return s
@@ -94,6 +94,60 @@ func (s *site) states() []string {
 		}
 	}
 	return all
+}
+
+func TestNginxReadsItsFileAndNamesWhatItDoesNotModel(t *testing.T) {
+	want := &Config{Port: 6443, Local: true, LeastConn: true, ConnectTimeout: time.Second, IdleTimeout: 10 * time.Minute,
+		Servers: []ServerConfig{{Address: "10.0.0.11:6443"}, {Address: "10.0.0.12:6443"}}}
+	got, err := parseNginx([]byte(want.NginxText()))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	_, err = parseNginx([]byte("listen 6443;\nserver a:1 backup;"))
+	require.EqualError(t, err, `ksim does not model the parameters of "server a:1 backup" in /etc/nginx/nginx.conf:2`)
+}
+
+// local replaces haproxy by a proxy that serves its own machine, and moves the client there.
+func (s *site) local(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
+	s.balancer.Exit(0, "replaced")
+	m := s.dc.Machine("lb-1")
+	config := &Config{Port: 6443, ConnectTimeout: time.Second, IdleTimeout: time.Hour,
+		Servers: []ServerConfig{{Address: "cp-1:6443"}, {Address: "cp-2:6443"}}}
+	require.NoError(t, m.Disk().WriteFile(path, []byte(text(config))))
+	m.Start("proxy", func(p *hardware.Process) { main(p, nil) })
+	s.client = m.Start("client", func(*hardware.Process) {})
+	s.until(t, 2*time.Second)
+}
+
+func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {
+	s := newSite(t)
+	s.local(t, Nginx, NginxPath, (*Config).NginxText)
+	s.dc.Machine("cp-1").PowerOff()
+	var slow []int
+	for second := 2; second < 28; second += 2 {
+		a := s.ask()
+		s.until(t, time.Duration(second+2)*time.Second)
+		require.Equal(t, "cp-2", a.from)
+		if a.took.Round(100*time.Millisecond) == time.Second {
+			slow = append(slow, second)
+		}
+	}
+	require.Equal(t, []int{2, 14, 26}, slow)
+}
+
+func TestK3sClosesConnectionsAMinuteAfterItsServerWentSilent(t *testing.T) {
+	s := newSite(t)
+	s.local(t, K3s, K3sPath, (*Config).K3sText)
+	patient := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: time.Hour})
+	first, second := ask(s.k, patient), s.ask()
+	s.until(t, 3*time.Second)
+	require.Equal(t, first.from, second.from, "all connections go to one server")
+	s.dc.Machine(first.from).PowerOff()
+	stuck, fresh := ask(s.k, patient), s.ask()
+	s.until(t, 70*time.Second)
+	require.NotEqual(t, first.from, fresh.from)
+	require.Equal(t, 10*time.Second, fresh.took.Round(time.Second))
+	require.Error(t, stuck.err)
+	require.InDelta(t, 57.5, stuck.took.Seconds(), 2.5)
 }
 
 func TestConfigurationFileIsReadAsItWasWritten(t *testing.T) {

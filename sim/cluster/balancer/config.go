@@ -1,4 +1,4 @@
-package haproxy
+package balancer
 
 import (
 	"fmt"
@@ -7,16 +7,18 @@ import (
 	"time"
 )
 
-// Config is what haproxy.cfg says.
+// Config is what haproxy.cfg says. The other balancers are described in the same terms.
 type Config struct {
 	Port           int
+	Local          bool // it listens at 127.0.0.1 only
+	LeastConn      bool // a new connection goes to the server that has the fewest, not to the next one
 	ConnectTimeout time.Duration
 	IdleTimeout    time.Duration // of client and server side
 	CheckTimeout   time.Duration
 	Retries        int
 	Redispatch     bool
-	CheckPath      string // "": a plain TCP check
-	Inter          time.Duration
+	CheckPath      string        // "": a plain TCP check
+	Inter          time.Duration // 0: there are no checks
 	Fall, Rise     int
 	Servers        []ServerConfig
 }
@@ -28,16 +30,24 @@ type ServerConfig struct{ Name, Address string }
 // (kubernetes/kubeadm docs/ha-considerations.md).
 func (c *Config) Text() string {
 	var b strings.Builder
+	bind, balance := "*", "roundrobin"
+	if c.Local {
+		bind = loopback
+	}
+	if c.LeastConn {
+		balance = "leastconn"
+	}
 	fmt.Fprintf(&b, "defaults\n    mode tcp\n    option redispatch\n    retries %d\n", c.Retries)
 	fmt.Fprintf(&b, "    timeout connect %s\n    timeout client %s\n    timeout server %s\n    timeout check %s\n\n",
 		short(c.ConnectTimeout), short(c.IdleTimeout), short(c.IdleTimeout), short(c.CheckTimeout))
-	fmt.Fprintf(&b, "frontend apiserver\n    bind *:%d\n    default_backend apiserver\n\nbackend apiserver\n", c.Port)
+	fmt.Fprintf(&b, "frontend apiserver\n    bind %s:%d\n    default_backend apiserver\n\nbackend apiserver\n",
+		bind, c.Port)
 	check := "check"
 	if c.CheckPath != "" {
 		fmt.Fprintf(&b, "    option httpchk GET %s\n    http-check expect status 200\n", c.CheckPath)
 		check = "check check-ssl verify none"
 	}
-	fmt.Fprintf(&b, "    balance roundrobin\n    default-server inter %s fall %d rise %d\n", short(c.Inter),
+	fmt.Fprintf(&b, "    balance %s\n    default-server inter %s fall %d rise %d\n", balance, short(c.Inter),
 		c.Fall, c.Rise)
 	for _, s := range c.Servers {
 		fmt.Fprintf(&b, "    server %s %s %s\n", s.Name, s.Address, check)
@@ -85,7 +95,11 @@ func (c *Config) line(words []string) (err error) {
 	}
 	switch words[0] {
 	case "bind":
-		c.Port, err = strconv.Atoi(argument(1)[strings.LastIndex(argument(1), ":")+1:])
+		err = c.bind(argument(1))
+	case "balance":
+		if c.LeastConn = argument(1) == "leastconn"; !c.LeastConn && argument(1) != "roundrobin" {
+			err = fmt.Errorf("ksim does not model 'balance %s', only roundrobin and leastconn", argument(1))
+		}
 	case "retries":
 		c.Retries, err = strconv.Atoi(argument(1))
 	case "option":
@@ -125,6 +139,15 @@ func (c *Config) line(words []string) (err error) {
 		}
 		c.Servers = append(c.Servers, ServerConfig{words[1], words[2]})
 	}
+	return err
+}
+
+const loopback = "127.0.0.1"
+
+// bind sets where to listen: at PORT or ADDRESS:PORT.
+func (c *Config) bind(address string) (err error) {
+	c.Local = strings.HasPrefix(address, loopback+":")
+	c.Port, err = strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
 	return err
 }
 

@@ -1,0 +1,56 @@
+ksim: 1
+name: cloud-fails-open
+title: The health check has never worked, and nobody notices until a node dies
+level: advanced
+lesson: |
+  This cluster was hardened with `--anonymous-auth=false`. The load balancer's check of `/readyz` has no credentials, so
+  every API server answers it with 401, and all targets count as unhealthy. Yet everything works: when no target is
+  healthy, the load balancers of AWS and Google **fail open**, and send connections to all targets.
+
+  So there is no health check at all. When a node dies, it goes on getting a third of the connections until somebody
+  repairs it. Azure would have sent no connection anywhere, and the mistake would have been found on the first day.
+
+  The same happens when etcd loses its majority: `/readyz` fails everywhere, and the dead nodes get connections again.
+
+  In real life, raise an alarm when the number of healthy targets is too low, even if requests succeed.
+duration: 2m30s
+
+cluster:
+  install: systemd
+  controlPlanes: 3
+  workers: 1
+  loadBalancer: {kind: aws, check: /readyz, inter: 10s}
+  flags: {kube-apiserver: {anonymous-auth: false}}
+
+traffic:
+  - {name: users, api: read, every: 500ms, timeout: 400ms}
+
+steps:
+  - name: the page that the load balancer checks needs credentials
+    at: 35s
+    run: curl -sk https://lb:6443/readyz
+    output: Unauthorized
+  - name: cp-1 loses power
+    at: 40s
+    run: fault crash cp-1
+
+expect:
+  - name: all requests succeed, although no target is healthy
+    at: 39s
+    that: traffic["users"].failed == 0
+    steady: true
+  - name: a third of the requests go on failing
+    finally: traffic["users"].failed > 45
+
+questions:
+  - before: cp-1 loses power
+    ask: The load balancer of AWS checks every 10 s, and all three targets have failed each check so far. Now one of them dies. What do users notice?
+    choices: [nothing, a third of their requests fail for about half a minute, a third of their requests fail until somebody acts]
+    answer: 3
+    shown: a third of the requests go on failing
+    at: 1m45s
+    holds:
+      - traffic["users"].failed == 0
+      - traffic["users"].failed > 0 && traffic["users"].failed <= 45
+      - traffic["users"].failed > 45
+    because: No target is healthy, so the load balancer sends connections to all of them, also to the dead one.

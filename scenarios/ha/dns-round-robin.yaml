@@ -1,0 +1,60 @@
+ksim: 1
+name: dns-round-robin
+title: One name has the addresses of three API servers, and one of them dies
+level: intermediate
+lesson: |
+  DNS round robin needs no load balancer, but **nothing checks the addresses**. A third of all new connections begin
+  with the dead one, until somebody changes the record and the cached answers have expired.
+
+  Programs in Go, such as kubectl and the kubelet, try the addresses one after the other and divide their time among
+  them. They have 30 s to connect, so the dead address costs 10 s, and then the request succeeds. Each address gets
+  at least 2 s, so a hasty client never gets to the second address. Clients in other languages may try only
+  the first one.
+
+  An API server that has merely stopped is cheap, because its machine refuses the connection at once. One that accepts
+  connections but cannot answer is never skipped.
+
+  In real life, keep the TTL short, and have something remove dead addresses from the record.
+duration: 3m
+
+cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: dns, ttl: 1m}}
+
+traffic:
+  - {name: patient, api: read, timeout: 30s, late: 9s}
+  - {name: hasty, api: read, timeout: 900ms}
+
+steps:
+  - name: the name has three addresses
+    at: 10s
+    run: dig lb +short
+  - name: cp-1 loses power
+    at: 20s
+    run: fault crash cp-1
+  - name: the administrator removes its address
+    at: 1m20s
+    run: echo 'update delete lb A 10.0.0.11' | nsupdate
+
+expect:
+  - name: a third of the patient requests take 10 s
+    at: 1m20s
+    that: traffic["patient"].late > 6 && traffic["patient"].late < 30
+  - name: a third of the hasty requests fail
+    at: 1m20s
+    that: traffic["hasty"].failed > 8 && traffic["hasty"].failed < 36
+  - name: all is well when the TTL has passed
+    always: traffic["hasty"].up
+    between: [2m23s, 3m]
+    steady: true
+
+questions:
+  - before: cp-1 loses power
+    ask: The name of the API has three addresses, and one machine dies. What happens to new connections of a client that allows 30 s, as kubectl does?
+    choices: [nothing, a third of them are 10 seconds late, a third of them fail]
+    answer: 2
+    shown: a third of the patient requests take 10 s
+    at: 59s
+    holds:
+      - traffic["patient"].late == 0 && traffic["patient"].failed < 4
+      - traffic["patient"].late > 0 && traffic["patient"].failed < 4
+      - traffic["patient"].failed >= 4
+    because: Go gives each of the three addresses a third of its 30 s, and then tries the next one.

@@ -1,0 +1,62 @@
+ksim: 1
+name: local-proxy
+title: Each node has a proxy of its own, and the first control plane node dies
+level: intermediate
+lesson: |
+  kubespray installs no load balancer by default. Instead each worker runs nginx at `127.0.0.1:6443`, and its kubelet and
+  kube-proxy connect there. k3s and RKE2 do the same inside their agent. No single machine stands between the nodes and
+  the API. nginx has no health checks: it waits 1 s for a dead server, tries the next one, and skips the dead one for 10 s.
+
+  But these proxies serve only the nodes. **People and pipelines outside have the first control plane node in their
+  kubeconfig.** When that node dies, the cluster is healthy, and yet nobody can deploy anything.
+
+  In real life, look at the `server:` line of your kubeconfig and of those in your pipelines. Give them a load balancer
+  or a name with several addresses, or at least write down how to point them at another node.
+duration: 2m
+
+cluster: {controlPlanes: 3, workers: 2, loadBalancer: {kind: per-node}}
+
+traffic:
+  - {name: outside, api: read, timeout: 3s}
+  - {name: inside, api: read, timeout: 3s, from: worker-1}
+
+steps:
+  - name: a worker asks its own proxy, and the administrator asks cp-1
+    at: 10s
+    run: |
+      ssh worker-1 grep server: /etc/kubernetes/kubelet.conf
+      grep server: ~/.kube/config
+    output: (?s)127\.0\.0\.1:6443.*cp-1:6443
+  - name: cp-1 loses power
+    at: 20s
+    run: fault crash cp-1
+  - name: kubectl gets no answer
+    at: 40s
+    run: kubectl get nodes --request-timeout 5s
+    exit: 1
+  - name: the administrator names another control plane node
+    at: 1m40s
+    run: |
+      sed -i s/cp-1:6443/cp-2:6443/ ~/.kube/config
+      kubectl get nodes
+
+expect:
+  - name: the API cannot be reached from outside
+    always: '!traffic["outside"].up'
+    between: [25s, 2m]
+  - name: the worker's requests are answered
+    finally: traffic["inside"].up && traffic["inside"].failed < 5
+    steady: true
+
+questions:
+  - before: cp-1 loses power
+    ask: Each worker reaches the three API servers through its own nginx. cp-1 loses power. Who can use the API a minute later?
+    choices: [everybody, "the workers, but not the administrator", nobody]
+    answer: 2
+    shown: the API cannot be reached from outside
+    at: 1m
+    holds:
+      - traffic["outside"].up
+      - traffic["inside"].up && !traffic["outside"].up
+      - '!traffic["inside"].up'
+    because: The proxies listen only at 127.0.0.1 of the workers. The administrator's kubeconfig names cp-1.

@@ -1,0 +1,41 @@
+package balancer
+
+import (
+	"fmt"
+	"time"
+
+	"ksim/sim/hardware"
+)
+
+// HAProxyPath is the file that the service's command line names.
+const HAProxyPath = "/etc/haproxy/haproxy.cfg"
+
+// HAProxy runs haproxy -f FILE: it listens, checks its servers and joins connections. Exit status 1: a bad
+// configuration or a port in use.
+func HAProxy(p *hardware.Process, argv []string) {
+	path := HAProxyPath
+	for i := 0; i+1 < len(argv); i++ {
+		if argv[i] == "-f" {
+			path = argv[i+1]
+		}
+	}
+	text, err := p.Machine().Disk().ReadFile(path)
+	if err != nil {
+		p.Exit(1, fmt.Sprintf("[ALERT] Could not open configuration file %s : %v", path, err))
+		return
+	}
+	config, err := Parse(string(text))
+	if err != nil {
+		p.Exit(1, "[ALERT] config : "+err.Error())
+		return
+	}
+	b := newBalancer(p, config, policy{})
+	if _, err := p.Listen(config.Port, b.accept); err != nil {
+		p.Exit(1, "[ALERT] Starting frontend apiserver: cannot bind socket")
+		return
+	}
+	for i, s := range b.servers {
+		// Checks are spread over the interval (configuration manual, "spread-checks" and server start).
+		p.Scope().After(config.Inter*time.Duration(i)/time.Duration(len(b.servers)), "check", s.begin)
+	}
+}

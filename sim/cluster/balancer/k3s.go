@@ -1,0 +1,91 @@
+package balancer
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+)
+
+// Models the load balancer in the agents of k3s and RKE2 (k3s pkg/agent/loadbalancer and pkg/agent/tunnel, v1.31). All
+// connections go to one server until a dial fails. The agent keeps a tunnel to each server; when a tunnel breaks, it
+// closes the connections to that server. Leaves out: learning the servers from the Endpoints of the Service kubernetes,
+// and the second that the agent may take to look at a tunnel; in k3s the kubelet is part of the same process.
+
+// K3sPath is the file in which the agent keeps its servers.
+const K3sPath = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
+
+const (
+	k3sDial    = 10 * time.Second // defaultDialer
+	k3sRedial  = 3 * time.Second  // endpointDebounceDelay
+	tunnelPing = 5 * time.Second  // remotedialer's PingWriteInterval
+	tunnelWait = time.Minute      // and its PingWaitDuration
+)
+
+type k3sFile struct{ ServerAddresses []string }
+
+// K3sText writes the servers as the agent does.
+func (c *Config) K3sText() string {
+	var file k3sFile
+	for _, s := range c.Servers {
+		file.ServerAddresses = append(file.ServerAddresses, s.Address)
+	}
+	text, _ := json.MarshalIndent(file, "", "  ") // cannot fail: strings
+	return string(text) + "\n"
+}
+
+func parseK3s(text []byte) (*Config, error) {
+	var file k3sFile
+	if err := json.Unmarshal(text, &file); err != nil {
+		return nil, fmt.Errorf("%s: %w", K3sPath, err)
+	}
+	c := &Config{Port: 6443, Local: true, ConnectTimeout: k3sDial}
+	for _, address := range file.ServerAddresses {
+		c.Servers = append(c.Servers, ServerConfig{Address: address})
+	}
+	return c, nil
+}
+
+// K3s runs the agent's load balancer. Exit status 1: a bad file or a port in use.
+func K3s(p *hardware.Process, _ []string) {
+	b, err := startLocal(p, K3sPath, parseK3s, policy{sticky: true, failsOpen: true, how: "TunnelBroken",
+		onDown: func(s *server) { p.ResetTo(s.machine()) }})
+	if err != nil {
+		p.Exit(1, "Error: "+err.Error())
+		return
+	}
+	list := b.servers
+	p.Kernel().Rand("k3s/"+p.Machine().Name).Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	for _, s := range list {
+		s.tunnel()
+	}
+}
+
+// tunnel connects to the server, and again whenever that fails or the connection is lost. The server is up while there
+// is a connection.
+func (s *server) tunnel() {
+	ended := false
+	broken := func(err error) {
+		if ended {
+			return
+		}
+		ended = true
+		if s.up {
+			s.change(err, "")
+		}
+		s.process().Scope().After(k3sRedial, "tunnel", s.tunnel)
+	}
+	t := hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: 2 * time.Minute, ReadIdle: tunnelPing,
+		PingTimeout: tunnelWait - tunnelPing, Lost: broken})
+	t.Start(s.address, &api.Request{Verb: api.Get, Path: "/version", UserAgent: "k3s"}, 0, func(_ any, err error) {
+		switch {
+		case !t.Connected(s.address):
+			broken(cmp.Or(err, hardware.ErrClosed))
+		case !s.up:
+			s.change(nil, "")
+		}
+	})
+}

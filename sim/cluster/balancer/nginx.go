@@ -1,0 +1,119 @@
+package balancer
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ksim/sim/hardware"
+)
+
+// Models nginx as the TCP proxy that kubespray puts on each worker (ngx_stream_upstream_module and
+// ngx_stream_proxy_module, nginx 1.27; kubespray's nginx.conf.j2, v2.28). It has no health checks: a server is skipped
+// for 10 s after a connection to it has failed. Leaves out: parameters of servers, HTTP, several worker processes;
+// kubespray runs it as a static pod, ksim as a service.
+
+// NginxPath is nginx's configuration file.
+const NginxPath = "/etc/nginx/nginx.conf"
+
+// failTimeout is the default of fail_timeout; max_fails is 1.
+const failTimeout = 10 * time.Second
+
+// NginxText writes the configuration as nginx.conf.
+func (c *Config) NginxText() string {
+	var b strings.Builder
+	b.WriteString("events {}\n\nstream {\n  upstream kube_apiserver {\n    least_conn;\n")
+	for _, s := range c.Servers {
+		fmt.Fprintf(&b, "    server %s;\n", s.Address)
+	}
+	fmt.Fprintf(&b, "  }\n\n  server {\n    listen %s:%d;\n    proxy_pass kube_apiserver;\n    proxy_timeout %s;\n"+
+		"    proxy_connect_timeout %s;\n  }\n}\n", loopback, c.Port, short(c.IdleTimeout), short(c.ConnectTimeout))
+	return b.String()
+}
+
+// parseNginx reads nginx.conf, which must have one directive on a line. The defaults are nginx's.
+func parseNginx(text []byte) (*Config, error) {
+	c := &Config{ConnectTimeout: time.Minute, IdleTimeout: 10 * time.Minute}
+	for i, line := range strings.Split(string(text), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		line, isDirective := strings.CutSuffix(strings.TrimSpace(line), ";")
+		if !isDirective {
+			continue
+		}
+		if err := c.directive(line); err != nil {
+			return nil, fmt.Errorf("%w in %s:%d", err, NginxPath, i+1)
+		}
+	}
+	if c.Port == 0 {
+		return nil, errors.New(`no "listen" is defined for server in ` + NginxPath)
+	}
+	return c, nil
+}
+
+func (c *Config) directive(line string) (err error) {
+	name, value, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
+	if strings.Contains(value, " ") {
+		return fmt.Errorf("ksim does not model the parameters of %q", line)
+	}
+	if name != "listen" && strings.Trim(value, "0123456789") == "" {
+		value += "s" // a bare number is seconds
+	}
+	switch name {
+	case "least_conn":
+		c.LeastConn = true
+	case "server":
+		c.Servers = append(c.Servers, ServerConfig{Address: value})
+	case "listen":
+		err = c.bind(value)
+	case "proxy_timeout":
+		c.IdleTimeout, err = duration(value)
+	case "proxy_connect_timeout":
+		c.ConnectTimeout, err = duration(value)
+	case "proxy_pass": // there is only one upstream
+	default:
+		err = fmt.Errorf("ksim does not model the directive %q", name)
+	}
+	return err
+}
+
+// Nginx runs nginx. Exit status 1: a bad configuration or a port in use.
+func Nginx(p *hardware.Process, _ []string) {
+	if _, err := startLocal(p, NginxPath, parseNginx, policy{skip: failTimeout, how: "ConnectionFailed"}); err != nil {
+		p.Exit(1, "nginx: [emerg] "+err.Error())
+	}
+}
+
+// startLocal starts a proxy that has only addresses in its configuration file, and tries all of them for a connection.
+func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, error), how policy) (*balancer, error) {
+	text, err := p.Machine().Disk().ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	config, err := parse(text)
+	if err != nil {
+		return nil, err
+	}
+	config.Retries, config.Redispatch = len(config.Servers)-1, true
+	b := newBalancer(p, config, how)
+	for _, s := range b.servers {
+		if s.name = s.address; s.machine() != nil {
+			s.name = s.machine().Name
+		}
+	}
+	_, err = p.Listen(config.Port, b.accept)
+	return b, err
+}
+
+// dialled notes the outcome of a connection to the server, in a balancer that goes by that. An only server is never
+// skipped.
+func (s *server) dialled(err error) {
+	b := s.balancer
+	if b.skip == 0 || len(b.servers) == 1 {
+		return
+	}
+	s.retry = b.process.Scope().Now().Add(b.skip)
+	if s.up != (err == nil) {
+		s.change(err, "fail_timeout "+short(b.skip))
+	}
+}

@@ -1,0 +1,221 @@
+package balancer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+)
+
+// policy is what other balancers do differently from haproxy.
+type policy struct {
+	sticky    bool          // new connections go to the same server until it fails
+	skip      time.Duration // a failed connection takes its server out for that long
+	punctual  bool          // the interval of checks counts from the start of the last one, not from its end
+	failsOpen bool          // if no server is up, all get connections
+	onDown    func(*server) // what becomes of the connections of a server that goes down; nil: they stay
+	how       string        // for events: how it finds out that a server is down; "": by health checks
+}
+
+// balancer is a running load balancer.
+type balancer struct {
+	policy
+	process *hardware.Process
+	config  *Config
+	servers []*server
+	next    int // where the search for a server begins
+}
+
+// server is one backend server and the state of its health check.
+type server struct {
+	balancer *balancer
+	name     string
+	address  string
+	up       bool
+	sessions int
+	retry    sim.Time    // with policy.skip: when it is tried again though it is down
+	told     sim.EventID // that it became what it is
+	streak   int         // of checks that contradict up
+	check    *hardware.Transport
+	began    sim.Time // the last check
+	ended    sim.Time
+}
+
+func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
+	b := &balancer{policy: policy, process: p, config: config}
+	for _, s := range config.Servers {
+		// A server counts as UP until its checks have failed (configuration manual, "check").
+		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true})
+	}
+	p.Publish(b)
+	p.Needs(b.silence)
+	return b
+}
+
+func (s *server) process() *hardware.Process { return s.balancer.process }
+
+// machine returns the machine that has the server's address, nil if none has.
+func (s *server) machine() *hardware.Machine {
+	host, _, _ := hardware.SplitAddress(s.address) // no machine has a bad address
+	return s.process().Machine().Datacenter().Machine(host)
+}
+
+// begin starts one health check, on a connection of its own. The connect time-out of a check is the smaller of timeout
+// connect and inter (configuration manual, "timeout check").
+func (s *server) begin() {
+	s.began = s.process().Scope().Now()
+	config := s.balancer.config
+	connect := min(config.ConnectTimeout, config.Inter)
+	if config.CheckPath == "" {
+		s.process().Dial(s.address, connect, func(c *hardware.Conn, err error) {
+			if err == nil {
+				c.Close()
+			}
+			s.checked(err)
+		})
+		return
+	}
+	s.check = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
+	request := &api.Request{Verb: api.Get, Path: config.CheckPath, UserAgent: "haproxy"}
+	s.check.Start(s.address, request, config.CheckTimeout, func(resp any, err error) {
+		if answer, ok := resp.(hardware.HTTPAnswer); err == nil && ok {
+			if status, _ := answer.HTTPStatus(); status != 200 {
+				err = fmt.Errorf("layer 7 wrong status, code %d", status)
+			}
+		}
+		s.checked(err)
+	})
+}
+
+// checked counts a check's outcome, and arranges for the next one.
+func (s *server) checked(err error) {
+	b := s.balancer
+	if s.check != nil {
+		s.check.Close()
+		s.check = nil
+	}
+	s.ended = b.process.Scope().Now()
+	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
+	if agrees {
+		s.streak = 0
+	}
+	if agrees && s.up && b.process.Machine().Datacenter().Rest(s) {
+		return
+	}
+	b.process.Scope().After(s.pause(), "check", s.begin)
+	if agrees {
+		return
+	}
+	s.streak++
+	switch {
+	case s.up && s.streak >= b.config.Fall:
+		s.change(err, fmt.Sprintf("fall %d", b.config.Fall))
+	case !s.up && s.streak >= b.config.Rise:
+		s.change(nil, fmt.Sprintf("rise %d", b.config.Rise))
+	}
+}
+
+// pause returns the time from the end of the last check to the next one.
+func (s *server) pause() time.Duration {
+	if s.balancer.punctual {
+		return max(s.balancer.config.Inter-s.ended.Sub(s.began), 0)
+	}
+	return s.balancer.config.Inter
+}
+
+// Resume has the checks go on where they would be now.
+func (s *server) Resume() {
+	scope := s.process().Scope()
+	since, round := scope.Now().Sub(s.ended), s.pause()+s.ended.Sub(s.began)
+	scope.After(max(s.pause()-since%round, 0), "check", s.begin)
+}
+
+// change takes the server out because of an error, or back in if there is none.
+func (s *server) change(err error, setting string) {
+	b := s.balancer
+	s.up, s.streak = err == nil, 0
+	left := b.countUp()
+	e := sim.Event{Level: sim.Story, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
+		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
+			s.name, err, left, len(b.servers)),
+		Details: sim.Details{How: b.how, Count: int64(left), Of: int64(len(b.servers))}}
+	if b.config.Local {
+		e.Name = "proxies"
+	}
+	if s.up {
+		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().EndOf(s.told)
+		e.Message = fmt.Sprintf("Server apiserver/%s is UP; %d of %d servers take new connections", s.name, left,
+			len(b.servers))
+	} else if left == 0 && b.failsOpen {
+		e.How = "FailsOpen"
+		e.Message = fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; none is left, so all get new connections",
+			s.name, err)
+	}
+	s.told = b.process.Scope().Emit(e)
+	if !s.up && left > 0 && b.onDown != nil {
+		b.process.Kernel().Because(s.told)
+		b.onDown(s)
+	}
+}
+
+func (b *balancer) countUp() int {
+	n := 0
+	for _, s := range b.servers {
+		if s.up {
+			n++
+		}
+	}
+	return n
+}
+
+// silence is why a server may not have answered since then.
+func (b *balancer) silence(since sim.Time) sim.EventID {
+	for _, s := range b.servers {
+		if m := s.machine(); m != nil {
+			if id := b.process.Unheard(m, "kube-apiserver", since); id != 0 {
+				return id
+			}
+		}
+	}
+	return 0
+}
+
+// lost is why there is no server: that the last one went DOWN.
+func (b *balancer) lost() sim.EventID {
+	last := sim.EventID(0)
+	for _, s := range b.servers {
+		last = max(last, s.told)
+	}
+	return last
+}
+
+// pick returns the server for a new connection, avoiding one if there is another; nil if none may get it.
+func (b *balancer) pick(avoid *server) *server {
+	var best *server
+	for i := range b.servers {
+		s := b.servers[(b.next+i)%len(b.servers)]
+		if s != avoid && s.usable() && (best == nil || b.config.LeastConn && s.sessions < best.sessions) {
+			best = s
+		}
+	}
+	if best == nil {
+		if avoid != nil && avoid.usable() {
+			return avoid
+		}
+		return nil
+	}
+	if b.next = slices.Index(b.servers, best); !b.sticky {
+		b.next++
+	}
+	best.retry = b.process.Scope().Now().Add(b.skip)
+	return best
+}
+
+// usable reports whether the server may get a new connection.
+func (s *server) usable() bool {
+	b := s.balancer
+	return s.up || b.failsOpen && b.countUp() == 0 || b.skip > 0 && b.process.Scope().Now() >= s.retry
+}

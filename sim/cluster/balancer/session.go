@@ -1,0 +1,104 @@
+package balancer
+
+import (
+	"ksim/sim"
+	"ksim/sim/hardware"
+)
+
+// session is one client connection and the server connection that it is joined with.
+type session struct {
+	balancer *balancer
+	client   *hardware.Conn
+	server   *hardware.Conn
+	to       *server // that counts it; nil: none does
+	tries    int
+	idle     sim.Timer
+}
+
+func (b *balancer) accept(client *hardware.Conn) {
+	if b.config.Local && client.Remote() != b.process.Machine().Name {
+		client.Abort()
+		return
+	}
+	s := &session{balancer: b, client: client}
+	client.OnClose(func(error) {
+		if s.server != nil {
+			s.server.Close()
+		}
+		s.end()
+	})
+	s.connect(b.pick(nil))
+}
+
+// connect dials a server; what fails is tried again, with redispatch on another server. A client that no server can be
+// found for sees the end of its connection.
+func (s *session) connect(to *server) {
+	b := s.balancer
+	s.count(to)
+	if to == nil {
+		b.process.Kernel().Because(b.lost())
+		s.client.Close()
+		return
+	}
+	s.tries++
+	b.process.Dial(to.address, b.config.ConnectTimeout, func(conn *hardware.Conn, err error) {
+		to.dialled(err)
+		switch {
+		case s.client.Closed():
+			if conn != nil {
+				conn.Close()
+			}
+		case err == nil:
+			s.join(conn)
+		case s.tries > b.config.Retries:
+			s.client.Close()
+			s.end()
+		case b.config.Redispatch:
+			s.connect(b.pick(to))
+		default:
+			s.connect(to)
+		}
+	})
+}
+
+func (s *session) join(conn *hardware.Conn) {
+	s.server = conn
+	conn.OnClose(func(error) {
+		s.client.Close()
+		s.end()
+	})
+	conn.Forward(s.client)
+	s.client.Forward(conn) // what came before it, too
+	if s.balancer.config.IdleTimeout > 0 {
+		s.idle = s.balancer.process.Scope().AfterRun(s.balancer.config.IdleTimeout, "timeout client", s)
+	}
+}
+
+// Run closes the session when neither side has sent anything for the idle time-out. It runs once an idle time-out, not
+// once a message.
+func (s *session) Run() {
+	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
+	last := max(s.client.Received(), s.server.Received())
+	if silent := scope.Now().Sub(last); silent < timeout {
+		s.idle = scope.AfterRun(timeout-silent, "timeout client", s)
+		return
+	}
+	s.client.Close()
+	s.server.Close()
+	s.end()
+}
+
+// count makes the session one of a server's connections, or of none.
+func (s *session) count(to *server) {
+	if s.to != nil {
+		s.to.sessions--
+	}
+	if s.to = to; to != nil {
+		to.sessions++
+	}
+}
+
+func (s *session) end() {
+	s.idle.Stop()
+	s.count(nil)
+}

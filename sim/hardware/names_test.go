@@ -1,0 +1,72 @@
+package hardware
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/sim"
+)
+
+// named is a client and three servers whose addresses have the name api.
+type named struct {
+	k      *sim.Kernel
+	dc     *Datacenter
+	client *Process
+}
+
+func newNamed(t *testing.T) *named {
+	k := sim.New(1)
+	t.Cleanup(k.Close)
+	n := &named{k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond})}
+	record := Record{TTL: time.Minute}
+	for _, name := range []string{"a", "b", "c", "client"} {
+		m := n.dc.AddMachine(MachineSpec{Name: name})
+		m.PowerOn()
+		n.client = m.Start("server", func(p *Process) { _, _ = p.Listen(443, func(*Conn) {}) })
+		record.Addresses = append(record.Addresses, m.IP())
+	}
+	record.Addresses = record.Addresses[:3]
+	n.dc.SetRecord("api", record)
+	require.NoError(t, k.RunUntil(sim.Time(time.Second)))
+	return n
+}
+
+// outcomes dials the name many times at once, and returns the different outcomes: "10s ok", "2s failed".
+func (n *named) outcomes(t *testing.T, within time.Duration) []string {
+	var all []string
+	began, seen := n.k.Now(), map[string]bool{}
+	for range 60 {
+		n.client.Dial("api:443", within, func(_ *Conn, err error) {
+			outcome := n.k.Now().Sub(began).Round(time.Second).String() + map[bool]string{true: " ok", false: " failed"}[err == nil]
+			if !seen[outcome] {
+				seen[outcome], all = true, append(all, outcome)
+			}
+		})
+	}
+	require.NoError(t, n.k.RunUntil(began.Add(within+time.Second)))
+	return all
+}
+
+func TestADialDividesItsTimeAmongTheAddressesOfAName(t *testing.T) {
+	n := newNamed(t)
+	n.dc.Machine("a").PowerOff()
+	require.Equal(t, []string{"0s ok", "10s ok"}, n.outcomes(t, 30*time.Second))
+	require.Equal(t, []string{"0s ok", "2s ok"}, n.outcomes(t, 3*time.Second), "each gets at least 2 s")
+	require.Equal(t, []string{"0s ok", "2s failed"}, n.outcomes(t, 2*time.Second))
+	n.dc.Machine("b").PowerOff()
+	require.Equal(t, []string{"0s ok", "10s ok", "20s ok"}, n.outcomes(t, 30*time.Second))
+	n.dc.Machine("c").PowerOff()
+	require.Equal(t, []string{"30s failed"}, n.outcomes(t, 30*time.Second))
+}
+
+func TestAChangedRecordCountsWhenTheCachedAnswerHasExpired(t *testing.T) {
+	n := newNamed(t)
+	require.Len(t, n.dc.Resolve("api").Addresses, 3)
+	n.dc.SetRecord("api", Record{Addresses: []string{"10.0.0.12"}, TTL: time.Hour})
+	require.NoError(t, n.k.RunUntil(sim.Time(60*time.Second)))
+	require.Len(t, n.dc.Resolve("api").Addresses, 3)
+	require.NoError(t, n.k.RunUntil(sim.Time(61*time.Second)))
+	require.Equal(t, Record{Addresses: []string{"10.0.0.12"}, TTL: time.Hour}, n.dc.Resolve("api"))
+}
