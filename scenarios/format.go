@@ -185,6 +185,7 @@ type Traffic struct {
 	Every   *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
 	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s"`
 	Late    *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`
+	Begins  time.Duration  `yaml:"begins" doc:"when the first probe is sent; default: at the start"`
 	From    string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`
 }
 

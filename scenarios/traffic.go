@@ -65,6 +65,7 @@ func (r *Run) startProbes() {
 			p.target, _ = parseTarget(p.spec.Service) // cannot fail: the scenario was checked
 			p.begins, p.seen = servicesBegin, ^uint64(0)
 		}
+		p.begins = max(p.begins, p.spec.Begins)
 		p.met.lastOK, p.met.sentOK = p.begins, p.begins
 		r.probes = append(r.probes, p)
 		machine := r.from(p.spec)

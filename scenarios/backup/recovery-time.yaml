@@ -1,0 +1,124 @@
+ksim: 1
+name: recovery-time
+title: All machines of etcd lose their disks; what does the restore of a backup cost?
+level: advanced
+lesson: |
+  Two numbers describe a restore. The recovery time (RTO) runs from the loss until the cluster works again. The recovery
+  point (RPO) is the age of the backup: everything that was written after it is lost, although etcd had confirmed it.
+
+  A snapshot of etcd is not enough. A new disk also lacks the certificates and the configuration of the machine, so the backup
+  here has `/etc/kubernetes` and the kubelet's settings, too. The restore unpacks the snapshot on each machine, puts these
+  files back, and starts the services. It raises etcd's revision, so that all clients read the restored state again.
+
+  Containers that run on workers need no control plane, so the application answers all the time.
+
+  In real life: most of the recovery time passes before the first command, and a person types more slowly than this
+  script. `ksim topology compare` plays this scenario for each topology, and adds the time until somebody acts.
+
+params:
+  topology: single
+  members: cp-1              # the machines of etcd; with stacked-3: cp-1 cp-2 cp-3
+  external: ""               # with external etcd, the control plane nodes: their API servers must be stopped
+
+cluster: {topology: "${topology}"}
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: shop}
+    spec:
+      replicas: 3
+      selector: {matchLabels: {app: shop}}
+      template:
+        metadata: {labels: {app: shop}, annotations: {container.ksim.dev/shop: "ports=80"}}
+        spec:
+          containers: [{name: shop, image: "shop:1.4", ports: [{containerPort: 80}]}]
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: shop}
+    spec: {selector: {app: shop}, ports: [{port: 80}]}
+
+files:
+  admin:
+    backup.sh: |
+      # typed on each machine of etcd
+      etcdctl version > /dev/null 2>&1 || export ETCDCTL_API=3 # before etcd 3.4
+      export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379
+      if [ -d /etc/etcd ]; then # etcd is a service
+        export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
+        tar -czf files.tgz -C / etc/etcd
+      else
+        pki=/etc/kubernetes/pki/etcd
+        export ETCDCTL_CACERT=$pki/ca.crt ETCDCTL_CERT=$pki/server.crt ETCDCTL_KEY=$pki/server.key
+        tar -czf files.tgz -C / etc/kubernetes var/lib/kubelet/config.yaml var/lib/kubelet/kubeadm-flags.env var/lib/kubelet/pki
+      fi
+      etcdctl snapshot save snapshot.db 2> /dev/null
+    restore.sh: |
+      # typed on each machine of etcd, with the list of all members
+      rm -rf /var/lib/etcd
+      tool=etcdutl; etcdutl version > /dev/null 2>&1 || tool=etcdctl
+      restore() {
+        ETCDCTL_API=3 $tool snapshot restore snapshot.db --data-dir /var/lib/etcd \
+          --name $(hostname) --initial-advertise-peer-urls https://$(hostname):2380 --initial-cluster-token restored "$@"
+      } 2> /dev/null
+      restore --initial-cluster $1 --bump-revision 1000000000 --mark-compacted ||
+        restore --initial-cluster $1 || exit 1 # older releases of etcd lack these flags
+      tar -xzf files.tgz -C /
+    services.sh: |
+      # stops or starts etcd and the API server, whichever this machine has
+      for program in etcd kube-apiserver; do
+        [ ! -f /etc/systemd/system/$program.service ] || systemctl $1 $program
+      done
+      manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
+      if [ $1 = stop -a -f $manifest ]; then mv $manifest .; fi
+      if [ $1 = start -a -f kube-apiserver.yaml ]; then mv kube-apiserver.yaml $manifest; fi
+      if [ $1 = start -a -f $manifest ]; then systemctl restart kubelet; fi
+
+traffic:
+  - {name: write, api: write, timeout: 2s}
+  - {name: repair, api: repair, every: 10s}
+  - {name: app, service: shop, timeout: 2s, from: admin}
+
+steps:
+  - name: a backup is made
+    at: 20s
+    run: |
+      for it in ${members}; do
+        scp backup.sh $it: && ssh $it bash backup.sh && scp $it:files.tgz $it.tgz || exit 1
+      done
+      scp $it:snapshot.db .
+  - name: a ConfigMap is created after the backup
+    at: 1m
+    run: kubectl create configmap later
+  - name: the machines of etcd lose their disks
+    at: 1m20s
+    run: fault crash ${members}; fault lose-disk ${members}
+  - name: they start with new disks, and the backup is restored
+    at: 4m
+    run: |
+      for it in ${external}; do scp services.sh $it: && ssh $it bash services.sh stop; done
+      fault start ${members}
+      for it in ${members}; do
+        until scp services.sh $it: 2> /dev/null; do sleep 1; done
+        ssh $it bash services.sh stop
+      done
+      peers=$(for it in ${members}; do echo $it=https://$it:2380; done | paste -sd,)
+      for it in ${members}; do
+        scp snapshot.db restore.sh $it: && scp $it.tgz $it:files.tgz || exit 1
+        ssh $it bash restore.sh $peers || exit 1
+      done
+      for it in ${members} ${external}; do ssh $it bash services.sh start & done
+      wait
+  - name: the ConfigMap is gone
+    after: 3m
+    run: kubectl get configmaps
+
+expect:
+  - name: writes that etcd had confirmed are lost
+    finally: etcd.forgotten > 0
+  - name: the API takes writes again, and lost pods are replaced
+    eventually: traffic["write"].up && traffic["repair"].up && traffic["repair"].failed > 0
+  - name: the application answers in the end
+    finally: traffic["app"].up
+    steady: true
