@@ -18,6 +18,10 @@ type Topology struct {
 	Spec  *spec.Cluster
 	// Value is what --set topology= takes: the name, or the whole section.
 	Value string
+	// Of is the name or the file of the topology that this one varies, and Set the fields of its cluster that differ.
+	// "": it is no variant.
+	Of  string
+	Set []Param
 	// Policy is what it must keep; nil: there is none.
 	Policy *availability.Policy
 }

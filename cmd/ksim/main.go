@@ -90,7 +90,7 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 	topology := command("topology", nil)
 	cli.Group(topology)
 	topology.AddCommand(command("topology-list", &topologyList{}), command("topology-show [topology]...", &topologyShow{}),
-		command("topology-compare <topology>...", &studies.Topologies{Failures: 2, Budget: 30 * time.Second}))
+		command("topology-compare <topology>...", studies.NewTopologies()))
 	in("learn", command("list", &listOptions{}), command("learn [scenario]", &learnOptions{}),
 		command("drill <scenario>", &drillOptions{}),
 		command("grade <scenario> <file|folder>...", &grading.Request{Seeds: 1}))

@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -113,14 +116,16 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 	require.NoError(t, os.WriteFile("policy.yaml", policy, 0o644))
 	require.NoError(t, os.WriteFile("rates.yaml", []byte("machine: {perYear: often}\n"), 0o644))
 	for want, args := range map[string][]string{ // any order: each is checked alone
-		`--failures: 5, want 1 to 4`:             {"single", "--failures", "5"},
-		`unknown value "text"`:                   {"single", "-o", "text"},
-		`unknown topology "stacked-9"`:           {"stacked-9"},
-		`idle.yaml: workers: 0, want 1 or more:`: {"idle.yaml"},
-		`large.yaml: --failures: 4, want less: `: {"large.yaml", "--failures", "4"},
-		`policy.yaml:2:10: unknown key "writes"`: {"policy.yaml"},
-		`rates.yaml:1:20: perYear: "often", wan`: {"single", "--rates", "rates.yaml"},
-		`--budget: -1m0s, want 0s to 24h`:        {"single", "--budget", "-1m"},
+		`--failures: 5, want 1 to 4`:                      {"single", "--failures", "5"},
+		`unknown value "text"`:                            {"single", "-o", "text"},
+		`unknown topology "stacked-9"`:                    {"stacked-9"},
+		`idle.yaml: workers: 0, want 1 or more:`:          {"idle.yaml"},
+		`large.yaml: --failures: 4, want less: `:          {"large.yaml", "--failures", "4"},
+		`policy.yaml:2:10: unknown key "writes"`:          {"policy.yaml"},
+		`rates.yaml:1:20: perYear: "often", wan`:          {"single", "--rates", "rates.yaml"},
+		`--set: "dsk.fsync", want a field of the cluster`: {"single", "--set", "dsk.fsync=1ms,2ms"},
+		`fsync: "slow", want a duration`:                  {"single", "--set", "disk.fsync=1ms,slow"},
+		`--budget: -1m0s, want 0s to 24h`:                 {"single", "--budget", "-1m"},
 	} {
 		s := quiet()
 		var errors bytes.Buffer
@@ -144,4 +149,40 @@ func TestAPolicyCanBeMissedThroughPlannedWorkAlone(t *testing.T) {
 	args := []string{"topology", "compare", "one.yaml", "--failures", "1", "--budget", "0s", "--rates", "rates.yaml"}
 	assert.Equal(t, cli.ExitFailed, Main(args, s))
 	assert.Regexp(t, `one.yaml is without API writes for [\d to]+ minutes a year; its\s+policy\s+allows\s+1\.`, out.String())
+}
+
+// The document names its command and the checksum of that command's output. A run that it cites gives its number, and
+// the settings of a file and of --set reach the runs.
+func TestTheDocumentToSignCanBeChecked(t *testing.T) {
+	thorough.Skip(t)
+	t.Chdir(t.TempDir())
+	file := "title: <b>Mine</b>\ncluster: {topology: single, workers: 1, network: {latency: 5ms}}\n"
+	require.NoError(t, os.WriteFile("mine.yaml", []byte(file), 0o644))
+	command := "topology compare mine.yaml --set disk.fsync=1ms,100ms --failures 1 --budget 0s"
+	runs(t, cli.ExitOK, append(strings.Fields(command), "--question", "Is <this> disk enough?", "--shard", "1/1",
+		"--results", "all.jsonl")...)
+	page := runs(t, cli.ExitOK, "merge", "all.jsonl", "-o", "html")
+	data := runs(t, cli.ExitOK, "merge", "all.jsonl", "-o", "json")
+	for _, want := range []string{"<h1>Is &lt;this&gt; disk enough?</h1>", "&lt;b&gt;Mine", "etcd advises less than 10 ms",
+		`The runs favour <i class="name">fsync=1ms</i>.`, fmt.Sprintf("%x", sha256.Sum256([]byte(data))), "Signature"} {
+		assert.Contains(t, page, want)
+	}
+	assert.Contains(t, strings.ReplaceAll(page, "&#39;", ""), "<pre>ksim "+command+"</pre>")
+	assert.NotRegexp(t, `(?i)<script|(src|href)="?https?:|@import|url\(|ZgotmplZ`, page)
+	for _, link := range regexp.MustCompile(`href="#([^"]+)"`).FindAllStringSubmatch(page, -1) {
+		assert.Contains(t, page, `id="`+link[1]+`"`)
+	}
+
+	var found struct {
+		Topologies []struct{ Slow []outage.Times }
+	}
+	require.NoError(t, json.Unmarshal([]byte(data), &found))
+	fast, slow := found.Topologies[0].Slow[0], found.Topologies[1].Slow[0]
+	assert.Greater(t, fast.Write.P50, 0.02, "a connection and a request, 5 ms each way")
+	assert.Greater(t, slow.Write.P50, fast.Write.P50+0.09)
+	args, err := shell.Fields(slow.Run, nil)
+	require.NoError(t, err)
+	var run struct{ Traffic []struct{ P50 float64 } }
+	require.NoError(t, json.Unmarshal([]byte(runs(t, cli.ExitOK, append(args[1:], "-o", "json")...)), &run))
+	assert.InDelta(t, run.Traffic[0].P50, slow.Write.P50, 1e-6)
 }

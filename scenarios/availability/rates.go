@@ -24,6 +24,13 @@ type Rates struct {
 	Common  Share  `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
 	Upgrade Work   `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
 	Reboot  Reboot `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
+	Backup  Backup `yaml:"backup" doc:"backups of etcd"`
+}
+
+// Backup says how often etcd is backed up.
+type Backup struct {
+	Every time.Duration `yaml:"every" doc:"time between two backups"`
+	From  string        `yaml:"from" doc:"where the number comes from"`
 }
 
 // Work is planned work on all machines.
@@ -78,7 +85,7 @@ func (r *Rates) read(file string, data []byte) error {
 		from *string
 	}{{"machine", &r.Machine.From}, {"disk", &r.Disk.From}, {"zone", &r.Zone.From}, {"link", &r.Link.From},
 		{"process", &r.Process.From}, {"mistake", &r.Mistake.From}, {"upgrade", &r.Upgrade.From},
-		{"reboot", &r.Reboot.From}} {
+		{"reboot", &r.Reboot.From}, {"backup", &r.Backup.From}} {
 		if root.Get(entry.key) != nil {
 			*entry.from = file
 		}
@@ -95,7 +102,7 @@ func (r *Rates) read(file string, data []byte) error {
 	return problems.Err()
 }
 
-// checkLengths reports repairs that take longer than a year in a year, and reboots that take too long.
+// checkLengths reports repairs that take longer than a year in a year, and reboots and backups out of their range.
 func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
 	for _, entry := range []struct {
 		key string
@@ -110,6 +117,9 @@ func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
 	}
 	if at := root.Get("reboot"); at != nil && (r.Reboot.Takes < time.Second || r.Reboot.Takes > time.Hour) {
 		problems.At(cmp.Or(at.Get("takes"), at), "takes: %s, want 1s to 1h", r.Reboot.Takes)
+	}
+	if at := root.Get("backup"); at != nil && r.Backup.Every < time.Minute {
+		problems.At(cmp.Or(at.Get("every"), at), "every: %s, want 1m or more", r.Backup.Every)
 	}
 }
 

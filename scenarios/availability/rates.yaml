@@ -10,7 +10,7 @@ machine:
   from: 1,000 failures in the first year of a cluster of 1,800 servers (Jeff Dean, Google I/O 2008)
 disk:
   perYear: 0.0157
-  repair: 4h
+  repair: 4h # until somebody has noticed it and put in a new disk; a restore of etcd begins then
   from: 1.57 % of 300,000 hard disks failed in 2024 (Backblaze Drive Stats for 2024)
 zone:
   perYear: 0.1
@@ -30,3 +30,6 @@ reboot:
   perYear: 12
   takes: 90s
   from: operating systems get patches every month
+backup:
+  every: 12h
+  from: the default of k3s and RKE2 (--etcd-snapshot-schedule-cron); kubeadm makes no backups

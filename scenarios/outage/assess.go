@@ -6,12 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"ksim/scenarios"
 	"ksim/scenarios/availability"
+	"ksim/sim/cluster/spec"
 )
 
 // assess sums up what the runs have shown, with the rates at which parts fail.
 func (s *Study) assess(rates *availability.Rates) *Result {
-	r := &Result{Name: s.Name, Promises: s.minutes(rates)}
+	r := &Result{Name: s.Name, Title: s.Title, Promises: s.minutes(rates), Slow: s.timings(),
+		Guidance: append([]scenarios.Crossing{}, scenarios.Guidance(s.Spec)...), Alarms: s.alarms(rates),
+		Restore: s.restore(rates), infallible: s.Spec.Balancer().Cloud() || s.Spec.Balancer() == spec.DNS}
 	for i := range s.Parts {
 		if s.Parts[i].Kind == Machine {
 			r.Machines++
@@ -21,7 +25,7 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 		r.Runs += len(all)
 	}
 	for p, sum := range r.Promises { // any order: each by itself
-		sum.Worst, sum.Minimal = s.worst(p), [][]string{}
+		sum.Worst, sum.Minimal, sum.Causes = s.worst(p), [][]string{}, s.causes(p, sum, rates)
 		for _, set := range s.minimal(p) {
 			sum.Minimal = append(sum.Minimal, s.names(set))
 		}
@@ -44,7 +48,7 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 func (s *Study) promises() []Promise {
 	return slices.DeleteFunc(Promises(), func(p Promise) bool {
 		_, tested := s.samples(0)[0].Down[0][p]
-		return !tested
+		return !tested || p == Heartbeat && !s.apart
 	})
 }
 

@@ -229,7 +229,7 @@ func TestTheOrderOfTopologiesChangesNothing(t *testing.T) {
 // The interval of 20 seeds holds the mean of all that were recorded in 90 to 99 of 100 cases.
 func TestIntervalsHoldTheTrueMean(t *testing.T) {
 	b, rates, dice := pool(t), usualRates(t), rand.New(rand.NewPCG(3, 3))
-	for _, p := range Promises() {
+	for _, p := range []Promise{Write, Read, Repair, Schedule, App} {
 		whole, held := studyOfFile(t, "testdata/same/plan-a.yaml"), 0
 		for _, g := range whole.groups {
 			for _, block := range b[g.name] {

@@ -16,7 +16,9 @@ type Verdict string
 const (
 	Fewer Verdict = "fewer" // the first one loses fewer
 	Same  Verdict = "same"  // about as many
-	Open  Verdict = "open"  // these runs do not tell them apart
+	Open  Verdict = "open"  // these runs do not tell them apart, or common causes decide
+
+	turned Verdict = "turned" // in statements: Open, because common causes decide
 )
 
 // Comparison compares the minutes a year that two topologies lose of a promise.
@@ -27,6 +29,8 @@ type Comparison struct {
 	// Ratio holds the minutes of A divided by those of B, as far as chance decides.
 	Ratio [2]float64 `json:"ratio"`
 	Says  Verdict    `json:"says"`
+	// Turns says how the order depends on common causes, if that is why it is open.
+	Turns string `json:"turns,omitempty"`
 
 	sides  [2]int // the topologies, in the order of the results
 	misses float64
@@ -71,6 +75,21 @@ func compare(results []*Result) []Comparison {
 	return all
 }
 
+// verdict is Says, but it tells apart the two reasons for Open.
+func (c *Comparison) verdict() Verdict {
+	if c.Turns != "" {
+		return turned
+	}
+	return c.Says
+}
+
+// between returns the comparison of two topologies, in whichever order it has them.
+func between(all []Comparison, p Promise, sides [2]int) *Comparison {
+	return &all[slices.IndexFunc(all, func(c Comparison) bool {
+		return c.Promise == p && (c.sides == sides || c.sides == [2]int{sides[1], sides[0]})
+	})]
+}
+
 // statement is a verdict, and the promises for which it holds.
 type statement struct {
 	says      Verdict
@@ -87,10 +106,10 @@ func statements(compared []Comparison, results []*Result) []statement {
 		names = append(names, r.Name)
 	}
 	for _, c := range compared {
-		s := statement{says: c.Says, a: c.A, b: c.B}
+		s := statement{says: c.verdict(), a: c.A, b: c.B}
 		pairs := 0
 		for _, o := range compared {
-			if o.Promise == c.Promise && o.Says == c.Says {
+			if o.Promise == c.Promise && o.verdict() == s.says {
 				pairs++
 			}
 		}
@@ -123,6 +142,8 @@ func (s *statement) String() string {
 		return fmt.Sprintf("%s loses fewer minutes of %s than %s: %s times as many", s.a, what, s.b, span(s.low, s.high))
 	case Same:
 		return fmt.Sprintf("%s lose about the same number of minutes of %s", both, what)
+	case turned:
+		return fmt.Sprintf("The order of %s is open for %s: it depends on how frequent common causes are", both, what)
 	}
 	if s.b == "" {
 		return fmt.Sprintf("%s cannot be told apart with these runs in %s", both, what)
@@ -143,9 +164,10 @@ func span(low, high float64) string {
 func (m *Minutes) Range() string { return span(m.Low, m.High) }
 
 // compared says which topologies lose fewer minutes, and whether that depends on the rates.
-func compared(studies []*Study, results []*Result, rates *availability.Rates) []Sentence {
+func compared(studies []*Study, r *Review, rates *availability.Rates) []Sentence {
+	results := r.Topologies
 	var all []Sentence
-	for _, s := range statements(compare(results), results) {
+	for _, s := range statements(r.Compared, results) {
 		all = append(all, Sentence{s.String() + ".", []string{}})
 	}
 	often, seldom := rates.Times(10), rates.Times(0.1)
@@ -157,18 +179,19 @@ func compared(studies []*Study, results []*Result, rates *availability.Rates) []
 	return append(all, Sentence{strings.Join(others, " "), []string{}})
 }
 
+// withRates returns the minutes of each topology with other rates.
+func withRates(studies []*Study, rates *availability.Rates) (all []*Result) {
+	for _, s := range studies {
+		all = append(all, &Result{Name: s.Name, Promises: s.minutes(rates)})
+	}
+	return all
+}
+
 // changed says which verdicts are others with other rates. That topologies cannot be told apart says nothing.
 func changed(studies []*Study, results []*Result, rates *availability.Rates, with string) []string {
-	var others []*Result
-	for _, s := range studies {
-		others = append(others, &Result{Name: s.Name, Promises: s.minutes(rates)})
-	}
 	usual := compare(results)
-	differing := slices.DeleteFunc(compare(others), func(c Comparison) bool {
-		i := slices.IndexFunc(usual, func(u Comparison) bool {
-			return u.Promise == c.Promise && (u.sides == c.sides || u.sides == [2]int{c.sides[1], c.sides[0]})
-		})
-		was := &usual[i]
+	differing := slices.DeleteFunc(compare(withRates(studies, rates)), func(c Comparison) bool {
+		was := between(usual, c.Promise, c.sides)
 		return c.Says == Open || c.Says == Same && was.Says != Fewer || c.Says == was.Says && c.sides == was.sides
 	})
 	var said []string

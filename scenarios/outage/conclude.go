@@ -41,10 +41,10 @@ func (r *Result) tested() []Promise {
 }
 
 // conclude returns what the results mean, in sentences.
-func conclude(studies []*Study, results []*Result, rates *availability.Rates) []Sentence {
-	all := []Sentence{}
+func conclude(studies []*Study, r *Review, rates *availability.Rates) []Sentence {
+	all, results := []Sentence{}, r.Topologies
 	if len(results) > 1 {
-		all = compared(studies, results, rates)
+		all = compared(studies, r, rates)
 	}
 	all = slices.Concat(all, commonly(studies, results, rates), causes(results))
 	for _, find := range []func(*Result) []Sentence{orders, byHand, hung} {

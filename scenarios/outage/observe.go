@@ -1,7 +1,9 @@
 package outage
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 	"ksim/scenarios"
 	"ksim/scenarios/availability"
+	"ksim/scenarios/source"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
@@ -23,12 +26,18 @@ type Observation struct {
 	Back []map[Promise]Phase `json:"back"`
 	// Roles say what each machine did before the first failure, and when the cluster had settled after it.
 	Roles [2]map[string]Role `json:"roles"`
-	// Took is how long planned work took, in seconds. Down has one entry then, with all that was lost.
+	// Took is how long planned work or a restore took, in seconds. Down has one entry then, with all that was lost.
 	Took float64 `json:"took,omitempty"`
 	// Events is how many the simulation had, as a measure of its cost.
 	Events uint64 `json:"events"`
 	// WritesLost is how many writes are lost for good although etcd had confirmed them.
 	WritesLost int64 `json:"writesLost"`
+	// Alarms is how often a healthy worker was marked NotReady. Noticed is after how many seconds the first worker that
+	// had failed was; 0: none was.
+	Alarms  int     `json:"alarms,omitempty"`
+	Noticed float64 `json:"noticed,omitempty"`
+	// Times are those of the requests in a run that measures them.
+	Times map[Promise]Percentiles `json:"times,omitempty"`
 }
 
 // Phase is what was lost of a promise between two failures or returns.
@@ -46,16 +55,15 @@ type Role struct {
 
 // scenario returns the name of the built-in scenario that shows the run.
 func (p Play) scenario() string {
-	if p.parts(p.sequence)[0].planned() {
-		return "planned-work"
-	}
-	return "lose"
+	own := map[Kind]string{Upgrade: "planned-work", Reboot: "planned-work", Timing: "response-times",
+		Restore: "recovery-time"}
+	return cmp.Or(own[p.parts(p.sequence)[0].Kind], "lose")
 }
 
 // params returns the parameters of the scenario, apart from the topology.
 func (p Play) params() []scenarios.Param {
 	parts := p.parts(p.sequence)
-	if parts[0].planned() {
+	if parts[0].set != nil {
 		return parts[0].set
 	}
 	var targets []string
@@ -70,7 +78,8 @@ func (p Play) params() []scenarios.Param {
 // Command returns the command that shows the run.
 func (p Play) Command() string {
 	command := "ksim run " + p.scenario()
-	for _, param := range append([]scenarios.Param{{Name: "topology", Value: p.Name}}, p.params()...) {
+	for _, param := range slices.Concat([]scenarios.Param{{Name: "topology", Value: cmp.Or(p.Of, p.Name)}}, p.Set,
+		p.params()) {
 		value, err := syntax.Quote(param.Value, syntax.LangBash)
 		if err != nil { // a name that no shell can take
 			value = param.Value
@@ -85,37 +94,76 @@ func (p Play) Command() string {
 
 // Observe plays the run.
 func (p Play) Observe(progress func(time.Duration) bool) (*Observation, error) {
-	from, err := scenarios.Builtin(p.scenario())
-	if err != nil {
-		return nil, err
-	}
-	s, err := scenarios.Parse(from, append(p.params(), scenarios.Param{Name: "topology", Value: p.Value})...)
+	s, err := parse(p.scenario(), p.Topology, p.params())
 	if err != nil {
 		return nil, err
 	}
 	options := scenarios.Options{Quiet: true, Seed: &p.seed, Progress: progress}
-	if p.parts(p.sequence)[0].planned() {
-		return observeWork(s, options)
+	var failing []string
+	for _, part := range p.parts(p.sequence) {
+		failing = append(failing, part.Machines...)
 	}
-	return observe(s, options)
+	switch p.parts(p.sequence)[0].Kind {
+	case Upgrade, Reboot:
+		return observeWork(s, options)
+	case Timing:
+		return observeTimes(s, options)
+	case Restore:
+		return observeRestore(s, options)
+	}
+	return observe(s, options, failing)
+}
+
+// parse returns a built-in scenario with a topology and other parameters.
+func parse(name string, t *scenarios.Topology, params []scenarios.Param) (*scenarios.Scenario, error) {
+	from, err := scenarios.Builtin(name)
+	if err != nil {
+		return nil, err
+	}
+	return scenarios.Parse(from, slices.Concat([]scenarios.Param{{Name: "topology", Value: t.Value}}, t.Set, params)...)
+}
+
+// Vary returns a topology with other values in fields of its cluster, and what ksim ignores of that cluster.
+func Vary(t *scenarios.Topology, set []scenarios.Param) (*scenarios.Topology, []source.Problem, error) {
+	usual, err := parse("lose", t, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, p := range set {
+		if fields := source.Keys(reflect.TypeFor[scenarios.Cluster]()); p.Name == "topology" ||
+			!slices.Contains(fields, strings.Split(p.Name, ".")[0]) {
+			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology, as disk.fsync or "+
+				"network.betweenZones", p.Name, source.Suggest(p.Name, fields))
+		}
+	}
+	s, err := parse("lose", t, set)
+	if err != nil {
+		return nil, nil, err
+	}
+	variant := *t
+	if variant.Of, variant.Spec = t.Name, s.Spec; !reflect.DeepEqual(s.Spec, usual.Spec) { // else it needs no own runs
+		variant.Set = set
+	}
+	return &variant, s.Warnings, nil
 }
 
 // observeWork plays the scenario of planned work, which has one step.
 func observeWork(s *scenarios.Scenario, options scenarios.Options) (*Observation, error) {
-	run, result, err := scenarios.Play(s, options)
-	if err == nil {
-		err = failed(result)
+	run, err := newWatch(s, options, nil)
+	if err != nil {
+		return nil, err
 	}
+	defer run.Kernel.Close()
+	result, err := run.finish()
 	if err != nil {
 		return nil, err
 	}
 	lost, step := map[Promise]Phase{}, &result.Steps[0]
-	for i := range s.Traffic {
-		w := window{0, step.Ended, every(&s.Traffic[i])}
-		lost[promiseOf(&s.Traffic[i])] = Phase{Lost: w.lost(&result.Traffic[i]).Seconds()}
+	for promise, count := range run.counters(result) { // any order: each by itself
+		lost[promise] = Phase{Lost: count(window{0, step.Ended}).Seconds()}
 	}
 	return &Observation{Down: []map[Promise]Phase{lost}, Back: []map[Promise]Phase{{}},
-		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps()}, nil
+		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps(), Alarms: run.alarms}, nil
 }
 
 // failed returns what a step of the scenario has printed that failed.
@@ -128,17 +176,9 @@ func failed(result *scenarios.Result) error {
 	return nil
 }
 
-// every returns how often a probe sends a request.
-func every(t *scenarios.Traffic) time.Duration {
-	if t.Every != nil {
-		return *t.Every
-	}
-	return time.Second
-}
-
 // observe plays the scenario, which has two steps. In the first, the parts in its parameter fail one after the other;
 // in the second they come back. Each step gives all of them the same time.
-func observe(s *scenarios.Scenario, options scenarios.Options) (*Observation, error) {
+func observe(s *scenarios.Scenario, options scenarios.Options, failing []string) (*Observation, error) {
 	value := func(name string) string {
 		i := slices.IndexFunc(s.Params, func(p scenarios.Param) bool { return p.Name == name })
 		return s.Params[i].Value
@@ -147,43 +187,35 @@ func observe(s *scenarios.Scenario, options scenarios.Options) (*Observation, er
 	if err != nil {
 		return nil, err
 	}
-	run, err := scenarios.NewRun(s, options)
+	run, err := newWatch(s, options, failing)
 	if err != nil {
 		return nil, err
 	}
 	defer run.Kernel.Close()
-	if err := run.Prepare(); err != nil {
-		return nil, err
-	}
 	o := &Observation{}
 	for i := range o.Roles {
-		if err := run.Reach(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {
+		if err := run.reach(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {
 			return nil, err
 		}
 		o.Roles[i] = rolesIn(run.Cluster.World())
 	}
 	parts := len(strings.Fields(value("fail")))
 	if parts > 1 { // half of their runs need not go on
-		if err := run.Reach(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
+		if err := run.reach(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
-		o.Down, o.Back = phases(s, run.SoFar(), 0, parts), make([]map[Promise]Phase, parts)
+		o.Down, o.Back = run.phases(run.SoFar(), 0, parts), make([]map[Promise]Phase, parts)
 		if o.Events = run.Kernel.Steps(); harmless(o.Down[parts-1]) {
 			return o, nil
 		}
 	}
-	for !run.Ended() {
-		if err := run.Step(); err != nil {
-			return nil, err
-		}
-	}
-	o.WritesLost = run.Cluster.World().Etcd().Forgotten
-	result := run.Finish()
-	if err := failed(result); err != nil {
+	result, err := run.finish()
+	if err != nil {
 		return nil, err
 	}
-	o.Events = run.Kernel.Steps()
-	o.Down, o.Back = phases(s, result, 0, parts), phases(s, result, 1, parts)
+	o.WritesLost, o.Events, o.Alarms = run.forgotten, run.Kernel.Steps(), run.alarms
+	o.Noticed = max(run.noticed-*s.Steps[0].At, 0).Seconds()
+	o.Down, o.Back = run.phases(result, 0, parts), run.phases(result, 1, parts)
 	return o, nil
 }
 
@@ -199,16 +231,14 @@ func harmless(down map[Promise]Phase) bool {
 }
 
 // phases returns what was lost during a step, in so many parts of it that are equally long.
-func phases(s *scenarios.Scenario, result *scenarios.Result, step, parts int) []map[Promise]Phase {
+func (w *watch) phases(result *scenarios.Result, step, parts int) []map[Promise]Phase {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)
 	var all []map[Promise]Phase
-	for i := range parts {
+	for i := range time.Duration(parts) {
 		lost := map[Promise]Phase{}
-		for j := range s.Traffic {
-			probe := &s.Traffic[j]
-			w := window{began + time.Duration(i)*each, began + time.Duration(i+1)*each, every(probe)}
-			lost[promiseOf(probe)] = w.phase(&result.Traffic[j])
+		for promise, count := range w.counters(result) { // any order: each by itself
+			lost[promise] = window{began + i*each, began + (i+1)*each}.phase(count)
 		}
 		all = append(all, lost)
 	}
@@ -216,15 +246,28 @@ func phases(s *scenarios.Scenario, result *scenarios.Result, step, parts int) []
 }
 
 // promiseOf returns the promise that a probe tests.
-func promiseOf(t *scenarios.Traffic) Promise {
+func promiseOf(t *scenarios.TrafficResult) Promise {
 	if t.Service != "" {
 		return App
 	}
 	return Promise(t.API)
 }
 
-// window is a time in a run, and how often a probe sends a request.
-type window struct{ from, to, every time.Duration }
+// window is a time in a run.
+type window struct{ from, to time.Duration }
+
+// counter returns for how long a promise was broken during a window.
+type counter func(window) time.Duration
+
+// counters returns a counter for each promise that the run tests.
+func (w *watch) counters(result *scenarios.Result) map[Promise]counter {
+	all := map[Promise]counter{Heartbeat: w.overdueIn}
+	for i := range result.Traffic {
+		probe := &result.Traffic[i]
+		all[promiseOf(probe)] = func(during window) time.Duration { return during.lost(probe) }
+	}
+	return all
+}
 
 // The end of a phase shows what fails once the cluster has settled. chosen: long enough for a probe that sends a
 // request every ten seconds. The last requests are left out, since they may still wait for an answer when the phase
@@ -234,13 +277,13 @@ const (
 	lookAway = 10 * time.Second
 )
 
-func (w window) phase(t *scenarios.TrafficResult) Phase {
-	tail := window{max(w.from, w.to-lookBack), w.to - lookAway, w.every}
-	settled := min(tail.lost(t).Seconds()/(tail.to-tail.from).Seconds(), 1)
+func (w window) phase(lost counter) Phase {
+	tail := window{max(w.from, w.to-lookBack), w.to - lookAway}
+	settled := min(lost(tail).Seconds()/(tail.to-tail.from).Seconds(), 1)
 	if settled > 0.98 { // requests are counted by the second, so one may fall outside the window
 		settled = 1
 	}
-	return Phase{settled, max(w.lost(t).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
+	return Phase{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
 }
 
 // lost returns for how long requests failed. Each stands for the time until the next one.
@@ -253,7 +296,7 @@ func (w window) lost(t *scenarios.TrafficResult) time.Duration {
 			}
 		}
 	}
-	return time.Duration(failed) * w.every
+	return time.Duration(failed) * t.Every
 }
 
 // rolesIn returns what each machine does now.

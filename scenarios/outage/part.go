@@ -25,6 +25,8 @@ const (
 	Common  Kind = "common"  // all machines that do the same work lose power, by a common cause
 	Upgrade Kind = "upgrade" // no failure: Kubernetes is upgraded, one machine after the other
 	Reboot  Kind = "reboot"  // no failure: all machines reboot, one after the other
+	Timing  Kind = "timing"  // no failure that counts: the times of requests are measured
+	Restore Kind = "restore" // no failure that counts: etcd is restored from a backup
 )
 
 // Part is a part of a topology that fails as a whole, and is repaired.
@@ -35,7 +37,7 @@ type Part struct {
 
 	target        string            // of the fault
 	fault, repair string            // in the scenario; "": its defaults, a power cut and its end
-	set           []scenarios.Param // of planned work, in its own scenario
+	set           []scenarios.Param // of what has a scenario of its own
 }
 
 // Rate returns how often the part fails, or planned work is done.
@@ -44,9 +46,6 @@ func (p *Part) Rate(r *availability.Rates) *availability.Rate {
 		Process: &r.Process, Common: {PerYear: r.Machine.PerYear * availability.Number(r.Common), Repair: r.Machine.Repair},
 		Upgrade: {PerYear: r.Upgrade.PerYear}, Reboot: {PerYear: r.Reboot.PerYear}}[p.Kind]
 }
-
-// planned reports whether nothing fails: people take one machine after the other out of service.
-func (p *Part) planned() bool { return p.Kind == Upgrade || p.Kind == Reboot }
 
 // combines reports whether the part is also tried together with others.
 func (p *Part) combines() bool { return p.Kind == Machine || p.Kind == Zone }

@@ -2,14 +2,18 @@
 //
 // A Part is a machine, a zone, a disk, a link between zones or a process. In each run of the scenario "lose", one or
 // several parts fail, one after the other; probes test what still works. A Study chooses the runs, and a Result sums up
-// what each Promise lost.
+// what each Promise lost. Other runs measure how long requests take, and how long a restore takes. A Review compares
+// the results of several topologies.
 //
 // It leaves out printing anything, and running things in parallel: the caller plays the runs that Study.Next returns.
 //
 // Start reading at Study.
 package outage
 
-import "ksim/scenarios/availability"
+import (
+	"ksim/scenarios"
+	"ksim/scenarios/availability"
+)
 
 // Promise is something that users expect of a cluster.
 type Promise string
@@ -21,18 +25,27 @@ const (
 	Repair   Promise = "repair"   // a deleted pod is replaced
 	Schedule Promise = "schedule" // a new pod gets a node
 	App      Promise = "app"      // a Service answers requests
+	// Heartbeat is kept while the workers reach the API. It is reported only where they reach it and people do not.
+	Heartbeat Promise = "heartbeat"
 )
 
 // Promises are all promises, in the order of reports.
-func Promises() []Promise { return []Promise{Write, Read, Repair, Schedule, App} }
+func Promises() []Promise { return []Promise{Write, Read, Repair, Schedule, App, Heartbeat} }
 
 // Result is what a Study has found out about its topology.
 type Result struct {
 	Name     string               `json:"name"`
+	Title    string               `json:"title"`
 	Machines int                  `json:"machines"`
 	Runs     int                  `json:"runs"` // on which it rests
 	Promises map[Promise]*Summary `json:"promises"`
+	Slow     []Times              `json:"slow"`
+	Guidance []scenarios.Crossing `json:"guidance"` // published limits that it exceeds
+	Alarms   Alarms               `json:"alarms"`
+	Restore  *Restored            `json:"restore"`
 	Sets     []Set                `json:"sets"`
+
+	infallible bool // its load balancer is a service that never fails in the runs
 }
 
 // Summary sums up the losses of one promise.
@@ -46,6 +59,7 @@ type Summary struct {
 	// DuringWork is how many of them begin because something fails while planned work has a machine out of service.
 	DuringWork float64 `json:"duringWork"`
 	Shares     []Share `json:"shares"` // the largest first; without planned work
+	Causes     []Cause `json:"causes"` // of all minutes, the largest first
 
 	estimate availability.Estimate // of all minutes
 }

@@ -120,6 +120,7 @@ func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
 	if budget.looks++; budget.looks == looks {
 		return nil
 	}
+	testHeartbeats(studies)
 	compared := studies
 	if len(studies) == 1 {
 		compared = []*Study{studies[0], studies[0]}

@@ -23,6 +23,8 @@ type Study struct {
 	kinds  map[string]string // by machine; those of one kind are equivalent as long as they do the same
 	rounds int
 	works  []Part                    // planned
+	trials []Part                    // that measure the times of requests, and a restore
+	apart  bool                      // Heartbeat is among the promises
 	groups []group                   // that are played with several seeds
 	played map[string][]*Observation // by sequence, then by seed
 	same   map[string]sequence       // by a sequence that is not played, the equivalent one that is
@@ -62,8 +64,8 @@ func (q sequence) orders() []sequence {
 // long. With every, it asks for a run of each sequence, also where an equivalent one would do.
 func NewStudy(t *scenarios.Topology, most int, every bool, reboot time.Duration) *Study {
 	study := &Study{Topology: t, Parts: Parts(t.Spec), most: most, every: every, kinds: map[string]string{},
-		works: works(t.Spec, reboot), played: map[string][]*Observation{}, same: map[string]sequence{},
-		means: map[string]Loss{}}
+		works: works(t.Spec, reboot), trials: trials(t.Spec),
+		played: map[string][]*Observation{}, same: map[string]sequence{}, means: map[string]Loss{}}
 	study.groups = study.grouped()
 	for _, m := range t.Spec.Machines() {
 		kind := fmt.Sprint(m.Role, m.Member, m.Name == t.Spec.Server())
@@ -101,10 +103,12 @@ func (p Play) Saw(o *Observation) {
 func (s *Study) parts(q sequence) []*Part {
 	var all []*Part
 	for _, i := range q {
-		if i < len(s.Parts) {
-			all = append(all, &s.Parts[i])
-		} else {
-			all = append(all, &s.works[i-len(s.Parts)])
+		for _, list := range [][]Part{s.Parts, s.works, s.trials} {
+			if i < len(list) {
+				all = append(all, &list[i])
+				break
+			}
+			i -= len(list)
 		}
 	}
 	return all
@@ -122,7 +126,11 @@ func (s *Study) Next() []Play {
 		}
 		return plays
 	case 2:
-		return s.others()
+		plays := s.others()
+		for i := range s.trials {
+			plays = append(plays, s.trial(i))
+		}
+		return plays
 	}
 	return nil
 }
@@ -186,7 +194,7 @@ func (s *Study) overlaps(others []int, i int) bool {
 // tells reports whether a run of several failures can show anything new: there is a promise that none of them stops
 // alone. Only the first round decides this, so that shards can play the second one without each other's results.
 func (s *Study) tells(set sequence) bool {
-	return slices.ContainsFunc(Promises(), func(p Promise) bool {
+	return slices.ContainsFunc(s.promises(), func(p Promise) bool {
 		return !slices.ContainsFunc(set, func(i int) bool { return s.played[sequence{i}.key()][0].Down[0][p].Settled == 1 })
 	})
 }

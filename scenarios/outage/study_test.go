@@ -26,7 +26,7 @@ func shortly(t *testing.T, p Play) *Observation {
 	s, err := scenarios.Parse(from, params...)
 	require.NoError(t, err)
 	s.Traffic = slices.DeleteFunc(s.Traffic, func(t scenarios.Traffic) bool { return t.Name != "write" })
-	o, err := observe(s, scenarios.Options{Quiet: true})
+	o, err := observe(s, scenarios.Options{Quiet: true}, nil)
 	require.NoError(t, err, "%v", params)
 	return o
 }
@@ -40,7 +40,7 @@ func studyOf(t *testing.T, topology string, most int, every bool) *Study {
 	s.Parts = slices.DeleteFunc(s.Parts, func(p Part) bool {
 		return p.Kind != Machine || !strings.HasPrefix(p.Name, "cp-")
 	})
-	s.works, s.groups = nil, nil
+	s.works, s.trials, s.groups = nil, nil, nil
 	s.groups = s.grouped()
 	return s
 }

@@ -11,14 +11,14 @@ import (
 // What names what users lose when the promise is broken.
 func (p Promise) What() string {
 	return map[Promise]string{Write: "API writes", Read: "API reads", Repair: "replacement of pods",
-		Schedule: "scheduling", App: "the application"}[p]
+		Schedule: "scheduling", App: "the application", Heartbeat: "heartbeats of workers"}[p]
 }
 
 // fail says that a share of what is asked for fails.
 func (p Promise) fail(share float64) string {
 	return percent(share) + map[Promise]string{Write: " of API writes fail", Read: " of API reads fail",
 		Repair: " of lost pods are not replaced", Schedule: " of new pods get no node",
-		App: " of requests to the application fail"}[p]
+		App: " of requests to the application fail", Heartbeat: " of the workers cannot send heartbeats"}[p]
 }
 
 func whats(promises []Promise) []string {

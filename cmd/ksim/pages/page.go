@@ -11,7 +11,6 @@
 package pages
 
 import (
-	"cmp"
 	_ "embed"
 	"fmt"
 	"io"
@@ -26,7 +25,6 @@ import (
 	"ksim/cmd/ksim/story"
 	"ksim/cmd/ksim/story/layout"
 	"ksim/scenarios"
-	"ksim/scenarios/outage"
 )
 
 //go:embed page.html
@@ -86,45 +84,6 @@ func Compare(w io.Writer, c *story.Comparison) error {
 	return write(w, "compare", r)
 }
 
-// Review writes a page about topologies.
-func Review(w io.Writer, r *outage.Review) error { return write(w, "review", r) }
-
-// Loss is what a topology loses of a promise, or of several that lose the same.
-type Loss struct {
-	Lost    string // API writes, API reads
-	Minutes string // a year
-	Longest string // outage
-	Failed  string // the parts that cause it, in their order
-	Stopped string // the smallest sets of parts that stop it until they are repaired
-}
-
-// LossesOf returns what a topology loses.
-func LossesOf(r *outage.Result) (all []Loss) {
-	for _, p := range outage.Promises() {
-		sum := r.Promises[p]
-		if sum == nil {
-			continue
-		}
-		var failed []string
-		for _, name := range sum.Worst.Failed {
-			failed = append(failed, outage.Spoken(name))
-		}
-		loss := Loss{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),
-			cmp.Or(outage.Sets(sum.Minimal), "nothing that was tested")}
-		if i := slices.IndexFunc(all, func(l Loss) bool { l.Lost = loss.Lost; return l == loss }); i >= 0 {
-			all[i].Lost += ", " + loss.Lost
-		} else {
-			all = append(all, loss)
-		}
-	}
-	for i := len(all) - 1; i > 0; i-- {
-		if all[i].Stopped == all[i-1].Stopped {
-			all[i].Stopped = "the same"
-		}
-	}
-	return all
-}
-
 func write(w io.Writer, name string, data any) error {
 	return Fill(w, `{{template "`+name+`" .}}`, nil, data)
 }
@@ -136,11 +95,6 @@ func Fill(w io.Writer, markup string, more template.FuncMap, data any) error {
 }
 
 var functions = template.FuncMap{
-	"losses":   LossesOf,
-	"all":      outage.Promises,
-	"digits":   outage.Digits,
-	"what":     outage.Promise.What,
-	"parts":    func(set []string) string { return outage.Sets([][]string{set}) },
 	"style":    func() template.CSS { return template.CSS(Style) },
 	"script":   func() template.JS { return template.JS(Script) },
 	"clock":    story.Clock,

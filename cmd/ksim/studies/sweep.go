@@ -26,9 +26,9 @@ type Sweep struct {
 const maxTried = 100
 
 // combinations returns each combination of the values, as lists of name=value.
-func (o *Sweep) combinations() [][]string {
+func combinations(set []string) [][]string {
 	all := [][]string{nil}
-	for _, text := range o.Set {
+	for _, text := range set {
 		name, list, ok := strings.Cut(text, "=")
 		cli.Refuse(!ok || name == "", "--set: %q, want name=value,value", text)
 		values := []string{""}
@@ -46,14 +46,13 @@ func (o *Sweep) combinations() [][]string {
 		all = next
 		cli.Refuse(len(all) > maxTried, "--set: more than %d combinations", maxTried)
 	}
-	all = slices.CompactFunc(all, slices.Equal[[]string])
-	cli.Refuse(len(all) < 2, "--set: want several values of a setting, as in --set workers=2,4,6")
-	return all
+	return slices.CompactFunc(all, slices.Equal[[]string])
 }
 
 // Do runs the scenario with each combination of values, and shows what comes of it.
 func (o *Sweep) Do(s *cli.Streams, words []string) {
-	all := o.combinations()
+	all := combinations(o.Set)
+	cli.Refuse(len(all) < 2, "--set: want several values of a setting, as in --set workers=2,4,6")
 	work := cli.NewWork(s)
 	var inputs []cli.Input
 	var runs []string // the commands that show them

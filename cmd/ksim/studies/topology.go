@@ -1,13 +1,17 @@
 package studies
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/pages"
+	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story/layout"
+	"ksim/cmd/ksim/studies/review"
 	"ksim/scenarios"
 	"ksim/scenarios/availability"
 	"ksim/scenarios/outage"
@@ -19,9 +23,16 @@ type Topologies struct {
 	Every    bool
 	Budget   time.Duration
 	Rates    string
+	Set      []string // as in Sweep
+	Question string
 	Output   cli.Choice
 	Shards
+
+	saw func(run string, seen *outage.Observation) // is told of each run; may be nil
 }
+
+// NewTopologies returns the defaults.
+func NewTopologies() *Topologies { return &Topologies{Failures: 2, Budget: 30 * time.Second} }
 
 // maxFailures is the largest value of --failures. chosen: four failures stop the largest topology, with seven etcd
 // members. Each takes about five times as many runs as the one before.
@@ -38,23 +49,57 @@ const maxStates = 1_000_000
 func (o *Topologies) Do(s *cli.Streams, words []string) {
 	cli.Refuse(o.Failures < 1 || o.Failures > maxFailures, "--failures: %d, want 1 to %d", o.Failures, maxFailures)
 	cli.Refuse(o.Budget < 0 || o.Budget > 24*time.Hour, "--budget: %s, want 0s to 24h", o.Budget)
+	d := o.compare(s, words, func(files []string) { o.begin(s, files) })
+	switch o.Output {
+	case "json":
+		cli.WriteJSON(s.Out, d.Review)
+	case "html":
+		cli.Check(d.HTML(s.Out))
+	default:
+		cli.Check(d.Text(layout.Page{Writer: s.Out, Width: s.Style("never").Width}))
+	}
+	cli.Verdict(len(d.Missed) == 0)
+}
+
+// compare plays the runs that are not known yet. Before the first one, it calls begin with the files that it has read.
+func (o *Topologies) compare(s *cli.Streams, words []string, begin func(files []string)) *review.Document {
 	rates := readRates(o.Rates)
-	studies := o.studies(words, rates.Reboot.Takes)
+	studies := o.studies(s, words, rates.Reboot.Takes)
 	files := slices.DeleteFunc(slices.Concat(words, []string{o.Rates}), func(word string) bool {
 		return word == "" || slices.Contains(scenarios.TopologyNames(), word)
 	})
-	o.begin(s, files)
+	begin(files)
 	o.play(cli.NewWork(s), studies, &rates)
-	r := outage.NewReview(studies, rates)
-	switch o.Output {
-	case "json":
-		cli.WriteJSON(s.Out, r)
-	case "html":
-		cli.Check(pages.Review(s.Out, r))
-	default:
-		reviewText(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, r)
+	d := &review.Document{Review: outage.NewReview(studies, rates), Question: o.Question, Command: o.command(words),
+		Version: session.Version()}
+	for _, study := range studies {
+		d.Designs = append(d.Designs, study.Topology)
 	}
-	cli.Verdict(len(r.Missed) == 0)
+	var data bytes.Buffer
+	cli.WriteJSON(&data, d.Review)
+	d.Digest = fmt.Sprintf("%x", sha256.Sum256(data.Bytes()))
+	return d
+}
+
+// command returns the command that gives the same numbers.
+func (o *Topologies) command(words []string) string {
+	args, usual := append([]string{"topology", "compare"}, words...), NewTopologies()
+	for _, set := range o.Set {
+		args = append(args, "--set", set)
+	}
+	if o.Rates != "" {
+		args = append(args, "--rates", o.Rates)
+	}
+	if o.Failures != usual.Failures {
+		args = append(args, "--failures", fmt.Sprint(o.Failures))
+	}
+	if o.Budget != usual.Budget {
+		args = append(args, "--budget", o.Budget.String())
+	}
+	if o.Every {
+		args = append(args, "--every")
+	}
+	return typed(args)
 }
 
 func readRates(file string) availability.Rates {
@@ -65,9 +110,38 @@ func readRates(file string) availability.Rates {
 	return cli.Got(availability.ReadRates(file, from.Data))
 }
 
+// variants returns each topology with each combination of the values of --set. A variant is named after what differs.
+func (o *Topologies) variants(s *cli.Streams, topologies []*scenarios.Topology) (all []*scenarios.Topology) {
+	sets := combinations(o.Set)
+	for _, t := range topologies {
+		for _, set := range sets {
+			var params []scenarios.Param
+			var name []string
+			for i, setting := range set {
+				field, value, _ := strings.Cut(setting, "=")
+				params = append(params, scenarios.Param{Name: field, Value: value})
+				if slices.ContainsFunc(sets, func(other []string) bool { return other[i] != setting }) {
+					name = append(name, setting[strings.LastIndexByte(field, '.')+1:])
+				}
+			}
+			variant, ignored, err := outage.Vary(t, params)
+			cli.Check(err)
+			for _, p := range ignored {
+				s.Note("%s: warning: %s", t.Name, p.Message)
+			}
+			if len(topologies) > 1 || name == nil {
+				name = slices.Insert(name, 0, t.Name)
+			}
+			variant.Name = strings.Join(name, " ")
+			all = append(all, variant)
+		}
+	}
+	return all
+}
+
 // studies returns a study of each topology.
-func (o *Topologies) studies(words []string, reboot time.Duration) (all []*outage.Study) {
-	for _, t := range cli.Topologies(words) {
+func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study) {
+	for _, t := range o.variants(s, cli.Topologies(words)) {
 		cli.Refuse(len(t.Spec.Workers) == 0, "%s: workers: 0, want 1 or more: the application has to run somewhere", t.Name)
 		study := outage.NewStudy(t, o.Failures, o.Every, reboot)
 		n := study.States()
@@ -105,19 +179,8 @@ func (o *Topologies) playRound(work *cli.Work, plays []outage.Play, needed bool)
 	})
 	for i, p := range plays {
 		p.Saw(seen[i])
-	}
-}
-
-// reviewText writes what the topologies lose, the conclusions, and the assumptions behind them.
-func reviewText(page layout.Page, r *outage.Review) {
-	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
-	for _, t := range r.Topologies {
-		rows = append(rows, []string{""}, []string{fmt.Sprintf("%s: %d machines", t.Name, t.Machines)})
-		for _, l := range pages.LossesOf(t) {
-			rows = append(rows, []string{"  " + l.Lost, l.Minutes, l.Longest, l.Stopped})
+		if o.saw != nil {
+			o.saw(names[i], seen[i])
 		}
 	}
-	page.Table(rows)
-	page.Say("")
-	tell(page, "review", r)
 }
