@@ -23,7 +23,8 @@ var rules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
 
 // rank returns the place of a refusal among the rules, -1 for another one.
 func rank(s *fwk.Status) int {
-	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(s.Reasons[len(s.Reasons)-1], r[0]) })
+	message := strings.Join(s.Reasons, ", ")
+	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
 }
 
 // lack says what most of the nodes that a pod may use do not have for it.

@@ -154,7 +154,7 @@ func (p *packer) makeOffers() {
 				}
 			}
 			o.empty = fwk.NewNodeInfo()
-			o.empty.SetNode(p.dump.Copy(o.original, "(new)", zone))
+			o.empty.SetNode(p.copy(o, "(new)"))
 			for _, pod := range p.cache.Node(o.original.Name).Pods {
 				if ownedBy(pod.Pod, "DaemonSet") {
 					o.empty.AddPod(pod)
@@ -163,6 +163,13 @@ func (p *packer) makeOffers() {
 			p.offers = append(p.offers, o)
 		}
 	}
+}
+
+// copy returns a new node, with the size that the kubelet of its original reports: the files need not say it.
+func (p *packer) copy(o *offer, name string) *corev1.Node {
+	node := p.dump.Copy(o.original, name, o.Zone)
+	node.Status.Allocatable = p.cache.Node(o.original.Name).Node().Status.Allocatable
+	return node
 }
 
 // hardestFirst orders pods for packing: those that only some nodes take, then the largest.
@@ -213,7 +220,7 @@ func (p *packer) place(pod *corev1.Pod) bool {
 	name := fmt.Sprintf("(new %d)", len(p.added))
 	p.added, p.fresh[name] = append(p.added, newNode{best.Addition, group}), true
 	best.used++
-	p.cache.AddNode(p.dump.Copy(best.original, name, best.Zone))
+	p.cache.AddNode(p.copy(best, name))
 	for _, daemon := range best.empty.Pods {
 		p.bind(daemon.Pod, name)
 	}

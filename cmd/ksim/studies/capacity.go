@@ -138,7 +138,8 @@ func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
 		say("Counted after %s, when the cluster has replaced what it can.", span(k.Settled))
 	}
 	if k.Pending > 0 {
-		say("Not counted: %s without a node before the loss.", story.Count(k.Pending, "pod"))
+		say("The table leaves out %s that had no node before the loss, although such pods take room on new nodes.",
+			story.Count(k.Pending, "pod"))
 	}
 	for _, a := range k.Add {
 		nodes = append(nodes, strings.TrimSuffix(strings.Replace(

@@ -221,8 +221,11 @@ func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) {
 		var broken []string
 		for _, c := range cases {
 			value := r.Of(c)
-			if value.Err != "" && c.Capacity == nil && measured && strings.Contains(r.String(), "capacity") {
-				continue
+			if value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity") {
+				if measured {
+					continue
+				}
+				value.Err = "only a loss has a capacity"
 			}
 			if value.Err != "" {
 				broken = append(broken, c.Name()+" ("+value.Err+")")
