@@ -8,6 +8,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"ksim/sim/api"
+	"ksim/sim/cluster/kubevip"
 	"ksim/sim/cluster/spec"
 )
 
@@ -18,13 +20,13 @@ const (
 )
 
 // balancerDefaults returns a kind of load balancer with its defaults, and the settings that apply to it beside kind.
-// It returns nil for a kind that is not modelled.
+// It returns nil for an unknown kind.
 func balancerDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
 	switch {
-	case kind == spec.HAProxy && on != spec.OnControlPlanes:
-		// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
-		return &spec.LoadBalancer{On: spec.OnMachines, Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
-			Timeout: time.Hour, Count: 1}, "on check inter fall rise timeout count nopreempt zones"
+	case kind == spec.HAProxy, kind == spec.Keepalived:
+		return haproxyDefaults(kind, on)
+	case kind == spec.KubeVIP:
+		return &spec.LoadBalancer{On: spec.OnControlPlanes}, "on lease balance"
 	case kind == spec.DNS:
 		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // chosen: the default of most DNS providers
 	case kind == spec.AWS: // "Health checks for your target groups", 2022
@@ -54,6 +56,24 @@ func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout"
 }
 
+// haproxyDefaults is balancerDefaults for haproxy, with or without keepalived's check script.
+func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
+	// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
+	lb = &spec.LoadBalancer{On: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+		Timeout: time.Hour, Count: 1}
+	settings = "on check inter fall rise timeout nopreempt"
+	if kind == spec.Keepalived {
+		lb.On, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
+	}
+	switch {
+	case lb.On == spec.OnControlPlanes:
+		return lb, settings
+	case kind == spec.Keepalived:
+		return lb, settings + " zones"
+	}
+	return lb, settings + " count zones"
+}
+
 // checkLoadBalancer fills in the load balancer. By default there is one if there are several control plane nodes.
 func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
@@ -61,12 +81,14 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 		return
 	}
 	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
+	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // as kubeadm's ha-considerations.md has it
+		kind = spec.Keepalived
+	}
 	lb, settings := balancerDefaults(kind, spec.Placement(b.On))
 	if kind == spec.PerNode {
 		lb, settings = proxyDefaults(b.Proxy)
 	}
-	if lb == nil {
-		c.Problems.At(cmp.Or(c.Place(&b.Kind), c.Place(b)), "kind: ksim does not model this load balancer yet")
+	if lb == nil { // the decoder has reported the kind
 		return
 	}
 	c.checkBalancerSettings(b, kind, strings.Fields(settings))
@@ -83,6 +105,71 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	}
 	if b.Nopreempt != nil && lb.On == spec.OnMachines && !s.Shared() {
 		c.wrong(b.Nopreempt, "nopreempt: this is only for two load balancers that share an address:  count: 2")
+	}
+	switch kind {
+	case spec.Keepalived:
+		c.checkScript(b, lb)
+	case spec.KubeVIP:
+		c.checkKubeVIP(b, s)
+	}
+	if apart := c.Place(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.Stretched() {
+		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes that")
+	}
+}
+
+// checkScript fills in keepalived's check script. The defaults are those of kubeadm's ha-considerations.md.
+func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
+	in := cmp.Or(b.Script, &CheckScript{})
+	lb.Script = spec.Script{Interval: c.wholeSeconds(in.Interval, "interval", 3*time.Second), Fall: or(in.Fall, 10),
+		Rise: or(in.Rise, 2), Weight: or(in.Weight, -2)}
+	c.checkStreaks(in.Fall, in.Rise)
+	switch weight := lb.Script.Weight; {
+	case weight < -253 || weight > 253:
+		c.wrong(in.Weight, "weight: %d, want -253 to 253", weight)
+	case weight != 0 && lb.NoPreempt:
+		c.warn(b.Nopreempt, 0, "nopreempt: a machine whose check script fails keeps the address, because the script only "+
+			"lowers its priority; with  script: {weight: 0}  it gives the address up")
+	}
+}
+
+// checkKubeVIP fills in kube-vip's settings, and refuses clusters that cannot have it.
+func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
+	in, e := cmp.Or(b.Lease, &Lease{}), kubevip.Defaults().Election
+	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
+	e.RenewDeadline = c.wholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
+	e.RetryPeriod = c.wholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
+	s.LoadBalancer.Lease = spec.Lease{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline, RetryPeriod: e.RetryPeriod}
+	s.LoadBalancer.Balance = b.Balance
+	if e.CheckTimes() != nil {
+		c.wrong(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
+			"renewDeadline longer than 1.2 times retryPeriod", e.LeaseDuration, e.RenewDeadline, e.RetryPeriod)
+	}
+	release, err := api.ParseRelease(s.Kubernetes)
+	switch {
+	case b.On == string(spec.OnMachines):
+		c.wrong(&b.On, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
+	case s.Install != spec.Kubeadm:
+		c.wrong(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
+	case err == nil && !release.LeaseLocks:
+		c.wrong(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
+	}
+}
+
+// wholeSeconds returns a setting that its program reads as a number of seconds, or the default.
+func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
+	if given != nil && (*given <= 0 || *given%time.Second != 0) {
+		c.wrong(given, "%s: %s, want whole seconds, 1s or more", what, Duration(*given))
+		return otherwise
+	}
+	return or(given, otherwise)
+}
+
+// checkStreaks checks how many checks in a row change a verdict.
+func (c *checker) checkStreaks(fall, rise *int) {
+	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted
+		if count != nil && *count < 1 {
+			c.wrong(count, "%s: %d, want 1 or more", what, *count)
+		}
 	}
 }
 
@@ -110,11 +197,7 @@ func (c *checker) checkBalancerValues(b *LoadBalancer) {
 			c.wrong(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
 		}
 	}
-	for what, count := range map[string]*int{"fall": b.Fall, "rise": b.Rise} { // any order: problems are sorted
-		if count != nil && *count < 1 {
-			c.wrong(count, "%s: %d, want 1 or more", what, *count)
-		}
-	}
+	c.checkStreaks(b.Fall, b.Rise)
 	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: the same
 		if length != nil && *length == 0 {
 			c.wrong(length, "%s: 0, want more than 0", what)

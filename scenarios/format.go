@@ -80,7 +80,7 @@ type Cluster struct {
 	Workers       Workers       `yaml:"workers" doc:"a number, or a list"`
 	Zones         []string      `yaml:"zones" doc:"machines are assigned to zones in turn"`
 	Addons        bool          `yaml:"addons" doc:"CoreDNS and kube-proxy run as kubeadm installs them; default false"`
-	LoadBalancer  *LoadBalancer `yaml:"loadBalancer" doc:"haproxy on lb-1; default: true where controlPlanes > 1"`
+	LoadBalancer  *LoadBalancer `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
 	Network       Network       `yaml:"network" doc:"the network between all machines"`
 	Disk          Disk          `yaml:"disk" doc:"the disks of all machines"`
 	Clock         Instant       `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
@@ -136,17 +136,35 @@ type LoadBalancer struct {
 	Off       bool
 	Kind      string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
 	On        string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
+	Script    *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
+	Lease     *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	Balance   bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
 	Check     string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default /healthz"`
 	Inter     *time.Duration `yaml:"inter" doc:"time between checks; default 2s"`
 	Fall      *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default 3"`
 	Rise      *int           `yaml:"rise" doc:"good checks until it is UP; default 2"`
 	Timeout   *time.Duration `yaml:"timeout" doc:"idle time of a connection, client and server; default 1h"`
 	Count     *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
-	Nopreempt *bool          `yaml:"nopreempt" doc:"that address stays with lb-2 when lb-1 returns"`
+	Nopreempt *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
 	Zones     []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
 	Proxy     string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
 	TTL       *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
 	Hairpin   string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when an API server's node calls it"`
+}
+
+// CheckScript is keepalived's vrrp_script.
+type CheckScript struct {
+	Interval *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
+	Fall     *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
+	Rise     *int           `yaml:"rise" doc:"good runs until it counts as good again; default 2"`
+	Weight   *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
+}
+
+// Lease has the times of kube-vip's leader election.
+type Lease struct {
+	Duration      *time.Duration `yaml:"duration" doc:"how long the others wait for a renewal; default 15s"`
+	RenewDeadline *time.Duration `yaml:"renewDeadline" doc:"how long the holder tries to renew; default 10s"`
+	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between tries; default 2s"`
 }
 
 // Network is the network between all machines.

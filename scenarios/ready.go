@@ -131,6 +131,9 @@ func (r *Run) systemPodsToCome() []string {
 		for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 			lacks = append(lacks, want(component+"-"+server.Machine, 1)...)
 		}
+		if s.Balancer() == spec.KubeVIP {
+			lacks = append(lacks, want("kube-vip-"+server.Machine, 1)...)
+		}
 		if s.Topology != spec.External {
 			lacks = append(lacks, want("etcd-"+server.Machine, 1)...)
 		}

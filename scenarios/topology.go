@@ -30,33 +30,82 @@ type Topology struct {
 type pattern struct {
 	name, file string
 	set        []Param
+	balancer   *variant // nil: that of the file
 }
+
+// variant is a load balancer that every topology with several control plane nodes can have.
+type variant struct{ suffix, settings, title string }
+
+func variants() []variant {
+	return []variant{
+		{"-kube-vip", "{kind: kube-vip}", "kube-vip"},
+		{"-keepalived", "{kind: keepalived}", "keepalived and haproxy on the control plane nodes"},
+		{"-per-node", "{kind: per-node}", "nginx on each worker"},
+		{"-per-node-haproxy", "{kind: per-node, proxy: haproxy}", "haproxy on each worker"},
+		{"-per-node-k3s", "{kind: per-node, proxy: k3s}", "the proxy of k3s on each worker"},
+		{"-dns", "{kind: dns}", "DNS round robin"},
+		{"-aws", "{kind: aws}", "a load balancer of AWS"},
+		{"-azure", "{kind: azure}", "a load balancer of Azure"},
+		{"-gcp", "{kind: gcp}", "a load balancer of Google Cloud"},
+	}
+}
+
+// ExampleTopology is the topology that is listed with each kind of load balancer.
+const ExampleTopology = "stacked-3"
 
 // TwoBalancers ends the names of topologies with a pair of load balancers.
 const TwoBalancers = "-two-balancers"
 
-func patterns() []pattern {
-	all := []pattern{{"single", "single", nil}}
+// patterns returns all built-in topologies, and how many of them are listed: those come first.
+func patterns() (all []pattern, listed int) {
+	all = []pattern{{name: "single", file: "single"}}
 	for members := 2; members <= 7; members++ {
-		all = append(all, pattern{fmt.Sprintf("stacked-%d", members), "stacked", []Param{{"members", fmt.Sprint(members)}}})
+		all = append(all, pattern{name: fmt.Sprintf("stacked-%d", members), file: "stacked",
+			set: []Param{{"members", fmt.Sprint(members)}}})
 	}
-	all = append(all, pattern{"external-2+3", "external", []Param{{"controlPlanes", "2"}}},
-		pattern{"external-3+3", "external", nil},
-		pattern{"two-locations", "two-locations", nil},
-		pattern{"two-locations-and-a-witness", "two-locations-and-a-witness", nil})
+	all = append(all, pattern{name: "external-2+3", file: "external", set: []Param{{"controlPlanes", "2"}}},
+		pattern{name: "external-3+3", file: "external"},
+		pattern{name: "two-locations", file: "two-locations"},
+		pattern{name: "two-locations-and-a-witness", file: "two-locations-and-a-witness"})
+	var examples, others []pattern
 	for _, p := range all[1:] {
-		all = append(all, pattern{p.name + TwoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"})})
+		all = append(all, pattern{p.name + TwoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"}), nil})
+		to := map[bool]*[]pattern{true: &examples, false: &others}[p.name == ExampleTopology]
+		for _, v := range variants() {
+			*to = append(*to, pattern{p.name + v.suffix, p.file, p.set, &v})
+		}
 	}
-	return all
+	return slices.Concat(all, examples, others), len(all) + len(examples)
 }
 
-// TopologyNames returns the names of the built-in topologies, those with one load balancer first.
-func TopologyNames() []string {
-	var names []string
-	for _, p := range patterns() {
-		names = append(names, p.name)
+// patternOf returns the built-in topology of that name, nil if there is none.
+func patternOf(name string) *pattern {
+	all, _ := patterns()
+	if i := slices.IndexFunc(all, func(p pattern) bool { return p.name == name }); i >= 0 {
+		return &all[i]
 	}
-	return names
+	return nil
+}
+
+// IsTopology reports whether a built-in topology has that name, listed or not.
+func IsTopology(name string) bool { return patternOf(name) != nil }
+
+// TopologyNames returns the names of the built-in topologies: those with one load balancer, those with two, and
+// ExampleTopology with each other kind of load balancer. The other topologies take the same suffixes.
+func TopologyNames() []string {
+	all, listed := patterns()
+	return namesOf(all[:listed], (*pattern).named)
+}
+
+func (p *pattern) named() string { return p.name }
+
+// BalancerSuffixes returns the endings that give a topology another load balancer, each with a description.
+func BalancerSuffixes() [][2]string {
+	all := [][2]string{{TwoBalancers, "two load balancers that share an address"}}
+	for _, v := range variants() {
+		all = append(all, [2]string{v.suffix, v.title})
+	}
+	return all
 }
 
 // read returns the file with the parameters in their places.
@@ -70,6 +119,10 @@ func (p *pattern) read() *source.Node {
 	if err := errors.Join(c.parameters(root, nil), c.Problems.Err()); err != nil {
 		panic(err) // cannot fail: the same
 	}
+	if p.balancer != nil {
+		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
+		root.Get("title").Text += ", and " + p.balancer.title
+	}
 	return root
 }
 
@@ -79,23 +132,21 @@ func topologyOf(value *source.Node) *source.Node {
 	if value.Kind == source.Map {
 		return value
 	}
-	all := patterns()
-	if i := slices.IndexFunc(all, func(p pattern) bool { return p.name == value.Text }); i >= 0 {
-		return all[i].read().Get("cluster")
+	if p := patternOf(value.Text); p != nil {
+		return p.read().Get("cluster")
 	}
 	return nil
 }
 
 // NamedTopology returns a built-in topology. Its error names the nearest one.
 func NamedTopology(name string) (*Topology, error) {
-	all := patterns()
-	i := slices.IndexFunc(all, func(p pattern) bool { return p.name == name })
-	if i < 0 {
+	p := patternOf(name)
+	if p == nil {
 		return nil, fmt.Errorf("no topology %q%s; there are: %s", name, source.Suggest(name, TopologyNames()),
 			strings.Join(TopologyNames(), ", "))
 	}
-	c := newChecker(Source{Name: all[i].file + ".yaml"}, nil)
-	t, err := c.topology(all[i].read())
+	c := newChecker(Source{Name: p.file + ".yaml"}, nil)
+	t, err := c.topology(p.read())
 	if err == nil {
 		t.Name, t.Value = name, name
 		if strings.HasSuffix(name, TwoBalancers) {
@@ -230,6 +281,7 @@ func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 
 // Schema returns the JSON Schema.
 func (k *TopologyKind) Schema() map[string]any {
-	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), TopologyNames()[1:]...)},
+	all, _ := patterns()
+	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*pattern).named)...)},
 		map[string]any{"type": "object"})
 }

@@ -104,20 +104,27 @@ type topologyList struct{ Output cli.Choice }
 func (o *topologyList) Do(s *cli.Streams, _ []string) {
 	all := cli.Examined(scenarios.TopologyNames())
 	s.Answer(o.Output, all)
+	suffixes := scenarios.BalancerSuffixes()
 	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
 	for _, t := range all {
 		fields := []string{t.Name, fmt.Sprint(len(t.Machines)), fmt.Sprint(t.Etcd.Members), fmt.Sprint(t.Etcd.MayFail),
 			strings.Join(t.SinglePoints(), ",")}
 		if !s.OutTerm {
 			fmt.Fprintln(s.Out, strings.Join(append(fields, t.Title), "\t"))
-		} else if !strings.HasSuffix(t.Name, scenarios.TwoBalancers) {
+		} else if !slices.ContainsFunc(suffixes, func(s [2]string) bool { return strings.HasSuffix(t.Name, s[0]) }) {
 			rows = append(rows, fields)
 		}
 	}
 	if s.OutTerm {
-		layout.Page{Writer: s.Out, Width: s.Style("auto").Width}.Table(rows)
-		fmt.Fprintf(s.Out, "\nAll except single also exist with two load balancers: stacked-3%s.\n"+
-			"Draw one:  ksim topology show stacked-3\n", scenarios.TwoBalancers)
+		page := layout.Page{Writer: s.Out, Width: s.Style("auto").Width}
+		page.Table(rows)
+		fmt.Fprint(s.Out, "\nAll except single have one load balancer. A suffix gives any of them another kind:\n\n")
+		rows = [][]string{{"FOR EXAMPLE", "LOAD BALANCER"}}
+		for _, suffix := range suffixes {
+			rows = append(rows, []string{scenarios.ExampleTopology + suffix[0], suffix[1]})
+		}
+		page.Table(rows)
+		fmt.Fprint(s.Out, "\nDraw one:  ksim topology show stacked-3\n")
 	}
 }
 

@@ -51,6 +51,8 @@ type Role struct {
 	Up    bool     `json:"up"`
 	Pods  int      `json:"pods"`  // of the application
 	Leads []string `json:"leads"` // etcd, kube-controller-manager, kube-scheduler
+	// Address is set for the machine that has the shared address.
+	Address bool `json:"address,omitempty"`
 }
 
 // scenario returns the name of the built-in scenario that shows the run.
@@ -303,7 +305,7 @@ func (w window) lost(t *scenarios.TrafficResult) time.Duration {
 func rolesIn(world truth.World) map[string]Role {
 	roles := map[string]Role{}
 	for _, m := range world.Machines() {
-		roles[m.Name] = Role{Up: m.Up}
+		roles[m.Name] = Role{Up: m.Up, Address: len(world.Inspect(m.Name).Addresses) > 0}
 	}
 	add := func(machine string, pods int, leads ...string) {
 		r := roles[machine]

@@ -227,7 +227,7 @@ func (s *Study) does(i int, roles map[string]Role) string {
 	var each []string
 	for _, m := range p.Machines {
 		role := roles[m]
-		each = append(each, fmt.Sprint(s.kinds[m], role.Up, role.Pods, slices.Contains(role.Leads, component)))
+		each = append(each, fmt.Sprint(s.kinds[m], role.Up, role.Pods, role.Address, slices.Contains(role.Leads, component)))
 	}
 	slices.Sort(each)
 	return kind + " " + strings.Join(each, ", ")

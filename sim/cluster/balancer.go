@@ -2,12 +2,11 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"ksim/sim/cluster/balancer"
-	"ksim/sim/cluster/keepalived"
 	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/cluster/kubevip"
 	"ksim/sim/cluster/spec"
 )
 
@@ -33,6 +32,8 @@ func (c *Cluster) installBalancer(h *host) {
 			c.installHAProxy(h)
 		case "keepalived":
 			c.installKeepalived(h)
+		case kubevip.Name:
+			c.installKubeVIP(h)
 		}
 	}
 }
@@ -61,24 +62,4 @@ func (c *Cluster) installHAProxy(h *host) {
 	h.write(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
 	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,
 		"Restart=always"), "/usr/sbin/haproxy")
-}
-
-// sharedIP is the address that load balancers share. chosen: below those of the machines.
-const sharedIP = "10.0.0.10"
-
-// installKeepalived has a load balancer share the address with the others. The first one has it, if it is there.
-// Debian's unit has no Restart=.
-func (c *Cluster) installKeepalived(h *host) {
-	c.dc.AddAddress(spec.SharedName, sharedIP)
-	lb, place := c.spec.LoadBalancer, 0
-	for _, other := range c.hosts[:slices.Index(c.hosts, h)] {
-		if other.Role == spec.RoleLoadBalancer {
-			place++
-		}
-	}
-	config := &keepalived.Config{Name: "VI_1", Master: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
-		Priority: 100 - 10*place, AdvertInt: time.Second, NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
-	h.write(keepalived.ConfigPath, []byte(config.Text()))
-	h.packaged("keepalived", unitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
-		"/usr/sbin/keepalived")
 }

@@ -118,7 +118,7 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 	}
 	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.Kubeadm {
 		h.runtime = containerd.New(h.machine, containerd.Options{Programs: c.containerProgram, Missing: missingImage,
-			Unplayed: c.unplayed, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
+			Entrypoint: c.entrypoint, Unplayed: c.unplayed, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
 			OnChange: func() { c.world.changes.Touch(truth.Machines) }})
 	}
 	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminProxy {

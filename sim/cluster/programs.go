@@ -143,7 +143,7 @@ func (c *Cluster) packaged(h *host, name string) systemd.Program {
 	case name == "k3s-agent":
 		return balancer.K3s
 	case name == "keepalived":
-		return keepalived.Main
+		return func(p *hardware.Process, _ []string) { keepalived.Main(p, scriptShell{c, h.machine}) }
 	case h.proxy == nil || h.runtime == nil && name != proxyProgram:
 		return nil
 	case name == "containerd":

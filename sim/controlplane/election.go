@@ -33,6 +33,12 @@ type LeaderElectionConfig struct {
 	ReleaseOnCancel bool
 	// Reporter is the component that LeaderElection events name, "" for Name.
 	Reporter string
+	// NoEvents is set for a lock without an event recorder.
+	NoEvents bool
+	// Identity is the candidate's name in the lock; "": the machine's name and a new UUID.
+	Identity string
+	// RequestTimeout limits each request; 0: as the components of Kubernetes do.
+	RequestTimeout time.Duration
 }
 
 // DefaultLeaderElection returns component-base's defaults (config/v1alpha1/defaults.go, the same in every release):
@@ -72,7 +78,7 @@ const (
 	never sim.Time = -1 << 62
 )
 
-// LeaderElector competes for a lock. Identity is unknown to every other process, also to one that ran here before.
+// LeaderElector competes for a lock. A process that has the Identity of the holder continues as the holder.
 type LeaderElector struct {
 	Identity string
 
@@ -93,14 +99,14 @@ type LeaderElector struct {
 	standby    standby
 }
 
-// NewLeaderElector makes an elector for the process; its identity is the machine's name and a new UUID.
+// NewLeaderElector makes an elector for the process.
 // Errors: durations that contradict each other, a lock that the release does not have; texts are client-go's.
 func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElectionConfig) (*LeaderElector, error) {
 	if err := config.CheckTimes(); err != nil {
 		return nil, err
 	}
 	random := p.Scope().Rand(p.Machine().Name + "/" + p.Name + "/leader-election")
-	identity := p.Machine().Name + "_" + api.NewUUID(random)
+	identity := cmp.Or(config.Identity, p.Machine().Name+"_"+api.NewUUID(random))
 	elector := &LeaderElector{Identity: identity, config: config, process: p, kernel: p.Kernel(),
 		random: random, recorder: NewRecorder(client, cmp.Or(config.Reporter, config.Name)).On("", p.Machine().Clock().Now),
 		observedAt: never, standby: standby{kernel: p.Kernel()}}
@@ -281,6 +287,7 @@ func (le *LeaderElector) limit(start sim.Time, within time.Duration) requestLimi
 	case api.HalfDeadline:
 		l.each = max(le.config.RenewDeadline/2, time.Second)
 	}
+	l.each = cmp.Or(le.config.RequestTimeout, l.each)
 	if within >= 0 {
 		l.end = start.Add(within)
 	}
@@ -400,6 +407,11 @@ func machineOf(identity string) string {
 // resourcelock RecordEvent).
 func (le *LeaderElector) record(what string, event sim.Event) {
 	event.Object = le.object()
+	if le.config.NoEvents {
+		event.Reason, event.Message = "LeaderElection", le.Identity+" "+what
+		le.kernel.Because(le.process.Scope().Emit(event))
+		return
+	}
 	for i, lock := range le.lock.objects() {
 		e := Event{Resource: lock.of, Object: lock.object(), Reason: "LeaderElection", Message: le.Identity + " " + what}
 		if i == 0 {

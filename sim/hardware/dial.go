@@ -223,6 +223,9 @@ func (d *dialing) arrive() {
 	if net.cut(to, from) {
 		return
 	}
+	if d.floating != nil {
+		socket = d.floating.socket(to, d.socketPort(), socket)
+	}
 	back := net.delay(to, from)
 	if socket.Owner == nil {
 		if d.behind == "" {

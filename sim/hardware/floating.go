@@ -22,6 +22,7 @@ type floating struct {
 	moved    sim.EventID // why it is there
 	gone     loss        // nobody has it
 	left     sim.EventID // why a machine that is up gave it away last
+	diverted []*Listener // get the connections to the address, before the processes that listen on their machines
 }
 
 // neighbour is an entry of a machine's neighbour table.
@@ -71,6 +72,35 @@ func (m *Machine) TakeAddress(address string) {
 	}
 	a.follow()
 	m.touch()
+}
+
+// Announce repeats the gratuitous ARP for an address that the machine has.
+func (m *Machine) Announce(address string) {
+	a := m.dc.floating[address]
+	if a.heldBy(m) && slices.ContainsFunc(m.dc.machines, func(other *Machine) bool {
+		entry := a.table[other]
+		return (entry == nil || entry.machine != m) && other.answers() && !m.dc.net.cut(m, other)
+	}) {
+		m.TakeAddress(address)
+	}
+}
+
+// Divert has the process get the connections to one port of a shared address that arrive at its machine, as a virtual
+// server of IPVS does. Connections to the machine's own address still reach the process that listens there.
+func (p *Process) Divert(address string, port int, accept func(*Conn)) {
+	a := p.machine.dc.floating[address]
+	a.diverted = slices.DeleteFunc(a.diverted, func(l *Listener) bool { return !l.process.alive || l.process == p })
+	a.diverted = append(a.diverted, &Listener{p, port, accept})
+}
+
+// socket returns what gets a connection to the address at a machine, if it is not the one that listens there.
+func (a *floating) socket(at *Machine, port int, listens Socket) Socket {
+	for _, l := range a.diverted {
+		if l.process.alive && l.process.machine == at && l.port == port {
+			return Socket{&l.process.sockets, l.accept}
+		}
+	}
+	return listens
 }
 
 // DropAddress removes the address from the machine's interface.

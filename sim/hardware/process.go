@@ -27,6 +27,7 @@ type Process struct {
 	started sim.Time
 	onTerm  func()
 	isInit  bool // the first process of a container
+	routine bool // see StartRoutine
 	waiters []exitWaiter
 	status  ExitStatus
 	sockets Sockets
@@ -69,18 +70,25 @@ const execTime = time.Millisecond
 
 // Start starts a process; main runs as a callback in its scope. On a machine that is off the process is dead at once.
 func (m *Machine) Start(name string, main func(*Process)) *Process {
-	return m.start(name, &m.processes, main)
+	return m.start(&Process{Name: name}, &m.processes, main)
 }
 
 // Visit starts a process that observers have put on the machine. It has the machine's power and network, but is not
 // among its Processes: nobody there can see it, or send it a signal.
 func (m *Machine) Visit(name string, main func(*Process)) *Process {
-	return m.start(name, &m.hidden, main)
+	return m.start(&Process{Name: name}, &m.hidden, main)
 }
 
-func (m *Machine) start(name string, list *[]*Process, main func(*Process)) *Process {
+// StartRoutine starts a short process of a periodic check. It is not among the machine's Processes, and its start and
+// end do not count as something that happens (Stir).
+func (m *Machine) StartRoutine(name string, main func(*Process)) *Process {
+	return m.start(&Process{Name: name, routine: true}, &m.hidden, main)
+}
+
+func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Process {
 	m.pids++
-	p := &Process{Name: name, PID: 300 + m.pids, machine: m, alive: m.up, started: m.dc.kernel.Now()}
+	name := p.Name
+	p.PID, p.machine, p.alive, p.started = 300+m.pids, m, m.up, m.dc.kernel.Now()
 	p.scope = m.scope.Child(name).Label(m.Name, name)
 	p.sockets.machine, p.sockets.scope, p.sockets.process = m, p.scope, p
 	if !m.up {
@@ -91,7 +99,9 @@ func (m *Machine) start(name string, list *[]*Process, main func(*Process)) *Pro
 	if ended := m.ends[name]; ended != nil {
 		ended.end(m.dc.kernel)
 	}
-	m.touch()
+	if !p.routine {
+		m.touch()
+	}
 	p.scope.After(execTime, "main", func() { main(p) })
 	return p
 }
@@ -154,7 +164,10 @@ func (p *Process) Exit(code int, why string) {
 			*list = append((*list)[:i:i], (*list)[i+1:]...)
 		}
 	}
-	if p.machine.touch(); p.stopped {
+	if !p.routine {
+		p.machine.touch()
+	}
+	if p.stopped {
 		p.machine.dc.switched++
 	}
 	p.end.begin(p.Kernel())

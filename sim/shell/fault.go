@@ -87,6 +87,7 @@ var faultComponents = [...]string{
 	"containerd",
 	"haproxy",
 	"keepalived",
+	"kube-vip",
 	"nginx",
 	"k3s-agent",
 }

@@ -175,7 +175,7 @@ func paramsOf(set []string) (params []scenarios.Param) {
 	for _, setting := range set {
 		name, value, ok := strings.Cut(setting, "=")
 		Refuse(!ok || name == "", "--set: %q, want param=value", setting)
-		if name == "topology" && !slices.Contains(scenarios.TopologyNames(), value) && !strings.HasPrefix(value, "{") &&
+		if name == "topology" && !scenarios.IsTopology(value) && !strings.HasPrefix(value, "{") &&
 			IsFile(value) {
 			value = findTopology(value).Value
 		}
@@ -221,12 +221,11 @@ func Replaces(path string, read []string) string {
 
 // findTopology returns the built-in topology of that name, or that of a file with a section cluster.
 func findTopology(word string) *scenarios.Topology {
-	names := scenarios.TopologyNames()
-	if slices.Contains(names, word) {
+	if scenarios.IsTopology(word) {
 		return Got(scenarios.NamedTopology(word))
 	}
 	Refuse(!IsFile(word), "unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
-		word, source.Suggest(word, names))
+		word, source.Suggest(word, scenarios.TopologyNames()))
 	t := Got(scenarios.ParseTopology(ReadFile(word, "a file with a section cluster:")))
 	t.Name = word
 	return t

@@ -196,6 +196,8 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 		}
 	}
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
+	case is != "" && f.state("address", machine.Name) != "":
+		return rankControl, strings.TrimSuffix("address, "+is, ", control plane"), joined(wide, "has the shared address")
 	case is != "":
 		return rankControl, is, wide
 	case f.state("node", machine.Name) != "":

@@ -132,7 +132,8 @@ func (f *Film) machines(run *story.Run, at func(sim.Time) float64) {
 	}
 	for _, m := range run.Before.Machines {
 		does := ""
-		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") {
+		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") &&
+			!slices.Contains(m.Processes, "kube-apiserver") {
 			does = "load balancer of the API"
 		} else if !slices.Contains(m.Processes, "kubelet") && slices.Contains(m.Processes, "etcd") {
 			does = "etcd"

@@ -255,7 +255,9 @@ func NewRecorder(run *scenarios.Run, whole bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{world: w, state: map[[2]string]string{}, known: map[string]*PodLife{}, before: TakeSnapshot(w),
 		whole: whole}
-	r.sharing = only(r.before.Machines, func(m truth.Machine) bool { return slices.Contains(m.Processes, "keepalived") })
+	r.sharing = only(r.before.Machines, func(m truth.Machine) bool {
+		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
+	})
 	r.history = history.New(w, whole, map[*api.Resource]func(string, api.Object){api.Pods: r.lookAtPod,
 		api.Nodes: r.lookAtNode})
 	r.Look(run.Start)

@@ -179,6 +179,9 @@ ServerUp:
   past: gets requests again
   next: gets requests from the load balancer again
 BecameMaster: {tone: repair, rank: cluster, next: takes over the shared address}
+AddressDropped: {tone: loss, rank: cluster, next: drops the shared address}
+CheckScriptFailed: {tone: loss, rank: cluster, next: "counts {its|their} check script as failed"}
+CheckScriptPassed: {tone: repair, rank: rest}
 RequestsFail: {tone: loss}
 RequestsSucceed: {tone: repair}
 MachineStarted: {rank: cluster, next: starts again}

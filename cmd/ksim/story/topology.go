@@ -13,13 +13,14 @@ import (
 
 // Topology is what follows from where the machines of a cluster stand.
 type Topology struct {
-	Name     string          `json:"name"`
-	Title    string          `json:"title"`
-	Machines []PlacedMachine `json:"machines"`
-	Etcd     Quorum          `json:"etcd"`
-	Address  []string        `json:"address"`           // the machines at which clients reach the API
-	Through  string          `json:"through,omitempty"` // how, if these machines have no load balancer
-	Single   []SinglePoint   `json:"singlePointsOfFailure"`
+	Name      string          `json:"name"`
+	Title     string          `json:"title"`
+	Machines  []PlacedMachine `json:"machines"`
+	Etcd      Quorum          `json:"etcd"`
+	Address   []string        `json:"address"`           // the machines at which clients reach the API
+	Through   string          `json:"through,omitempty"` // how, if these machines have no load balancer
+	OneSubnet bool            `json:"needsOneSubnet"`    // the shared address moves between zones
+	Single    []SinglePoint   `json:"singlePointsOfFailure"`
 }
 
 // PlacedMachine is a machine and what runs on it.
@@ -49,7 +50,8 @@ type SinglePoint struct {
 
 // TopologyOf examines a cluster.
 func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
-	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: through(cluster)}
+	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: through(cluster),
+		OneSubnet: cluster.Stretched()}
 	for _, m := range cluster.Machines() {
 		if m.Role == spec.RoleAdmin {
 			continue
@@ -58,7 +60,7 @@ func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 			t.Etcd.Members++
 		}
 		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.Serves(m)})
-		if m.Role == spec.RoleLoadBalancer || m.Name == cluster.Server() ||
+		if cluster.Holds(m) || m.Name == cluster.Server() ||
 			m.Role == spec.RoleControlPlane && (cluster.Balancer() == spec.DNS || cluster.Balancer().Cloud()) {
 			t.Address = append(t.Address, m.Name)
 		}
@@ -197,7 +199,7 @@ func (t *Topology) inside(zone string, style Style) [][]string {
 		case m.Zone != zone:
 		case m.runs("kubelet"):
 			workers = append(workers, row)
-		case m.runs("haproxy"):
+		case m.runs("haproxy") && !m.runs("kube-apiserver"):
 			balancers = append(balancers, row)
 		default:
 			planes = append(planes, row)

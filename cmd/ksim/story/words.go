@@ -309,7 +309,7 @@ func taintKey(name string) string { return strings.TrimPrefix(name, "node.kubern
 func component(e *sim.Event) string { return properName(cmp.Or(e.Component, short(e.Object))) }
 
 var properNames = map[string]string{"kube-controller-manager": "controller manager", "kube-scheduler": "scheduler",
-	"kube-apiserver": "API server"}
+	"kube-apiserver": "API server", "plndr-cp-lock": "kube-vip"}
 
 // properName returns a component's name in prose: controller manager.
 func properName(component string) string { return cmp.Or(properNames[component], component) }

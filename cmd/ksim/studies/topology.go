@@ -66,7 +66,7 @@ func (o *Topologies) compare(s *cli.Streams, words []string, begin func(files []
 	rates := readRates(o.Rates)
 	studies := o.studies(s, words, rates.Reboot.Takes)
 	files := slices.DeleteFunc(slices.Concat(words, []string{o.Rates}), func(word string) bool {
-		return word == "" || slices.Contains(scenarios.TopologyNames(), word)
+		return word == "" || scenarios.IsTopology(word)
 	})
 	begin(files)
 	o.play(cli.NewWork(s), studies, &rates)

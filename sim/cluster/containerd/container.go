@@ -222,9 +222,8 @@ func (r *Runtime) start(c *Container) {
 	c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "ContainerStarted", Object: c.object(), Message: c.Name})
 	c.openLog()
 	c.limitMemory()
-	switch program := r.program(c); {
+	switch name, program := r.program(c); {
 	case program != nil:
-		name := r.programName(c)
 		c.process = r.machine.StartInit(name, func(p *hardware.Process) { program(p, c.Argv[min(1, len(c.Argv)):]) })
 		c.process.Contain(rootDir+c.ID, c.Mounts)
 		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
@@ -262,11 +261,17 @@ func (r *Runtime) lostPower() {
 }
 
 // program finds the simulated component that the container is.
-func (r *Runtime) program(c *Container) Program {
+func (r *Runtime) program(c *Container) (name string, program Program) {
 	if !c.HostNetwork || r.options.Programs == nil {
-		return nil
+		return "", nil
 	}
-	return r.options.Programs(r.programName(c), c.Image)
+	if name = imageName(c.Image); r.options.Entrypoint != nil {
+		if program = r.options.Entrypoint(name, c); program != nil {
+			return name, program
+		}
+	}
+	name = r.programName(c)
+	return name, r.options.Programs(name, c.Image)
 }
 
 // Program is the name of the program that the container runs.
@@ -282,7 +287,12 @@ func (r *Runtime) programName(c *Container) string {
 	if len(c.Argv) > 0 {
 		return path.Base(c.Argv[0])
 	}
-	name := path.Base(c.Image)
+	return imageName(c.Image)
+}
+
+// imageName returns the name of an image without its registry and its tag.
+func imageName(image string) string {
+	name := path.Base(image)
 	if i := strings.IndexAny(name, ":@"); i >= 0 {
 		name = name[:i]
 	}

@@ -57,6 +57,9 @@ type Options struct {
 	// Programs returns the simulated component that a container runs, by the base name of its command or image; nil: it
 	// is something else.
 	Programs func(name, image string) Program
+	// Entrypoint is Programs for a component that is started with arguments alone, and reads the variables of its
+	// container; its name is that of its image.
+	Entrypoint func(name string, c *Container) Program
 	// Missing reports an image that no registry has; nil: there is none.
 	Missing func(image string) bool
 	Tools   *Tools // nil: there are none

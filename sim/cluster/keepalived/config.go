@@ -2,6 +2,7 @@ package keepalived
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ type Config struct {
 	NoPreempt bool   // the address stays where it is when a higher priority returns
 	Address   string // 10.0.0.10/24
 	Answers   bool   // higher_prio_send_advert: a master that meets a higher priority says so before it gives up
+	Scripts   []Script
 }
 
 // Text writes the configuration as guides for kubeadm have it (kubernetes/kubeadm docs/ha-considerations.md).
@@ -32,7 +34,11 @@ func (c *Config) Text() string {
 	if c.NoPreempt {
 		preempt = "    nopreempt\n"
 	}
-	return fmt.Sprintf(`vrrp_instance %s {
+	var scripts, tracks string
+	for _, s := range c.Scripts {
+		scripts, tracks = scripts+s.text(), tracks+"    track_script {\n        "+s.Name+"\n    }\n"
+	}
+	return scripts + fmt.Sprintf(`vrrp_instance %s {
     state %s
     interface %s
     virtual_router_id %d
@@ -41,8 +47,8 @@ func (c *Config) Text() string {
 %s    virtual_ipaddress {
         %s
     }
-}
-`, c.Name, state, c.Interface, c.RouterID, c.Priority, c.AdvertInt/time.Second, preempt, c.Address)
+%s}
+`, c.Name, state, c.Interface, c.RouterID, c.Priority, c.AdvertInt/time.Second, preempt, c.Address, tracks)
 }
 
 // Parse reads keepalived.conf, and returns what keepalived complains about and ignores. Defaults are keepalived's:
@@ -50,6 +56,13 @@ func (c *Config) Text() string {
 func Parse(text string) (c *Config, complaints []string, err error) {
 	c = &Config{Priority: 100, AdvertInt: time.Second}
 	var blocks []string
+	var scripts []Script
+	var tracks [][]string
+	complain := func(complaint string) {
+		if complaint != "" {
+			complaints = append(complaints, complaint)
+		}
+	}
 	for _, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		line, _, _ = strings.Cut(line, "!")
@@ -64,6 +77,9 @@ func Parse(text string) (c *Config, complaints []string, err error) {
 			if words[0] == "vrrp_instance" && len(words) > 2 {
 				c.Name = words[1]
 			}
+			if words[0] == "vrrp_script" {
+				scripts = append(scripts, Script{Name: words[1], Interval: time.Second, Fall: 1, Rise: 1})
+			}
 		case words[0] == "}" && len(blocks) > 0:
 			blocks = blocks[:len(blocks)-1]
 		case within == "global_defs" && words[0] == "vrrp_higher_prio_send_advert":
@@ -71,10 +87,15 @@ func Parse(text string) (c *Config, complaints []string, err error) {
 		case within == "vrrp_instance virtual_ipaddress":
 			c.Address = words[0]
 		case within == "vrrp_instance":
-			if complaint := c.set(words); complaint != "" {
-				complaints = append(complaints, complaint)
-			}
+			complain(c.set(words))
+		case within == "vrrp_script":
+			complain(scripts[len(scripts)-1].set(words))
+		case within == "vrrp_instance track_script":
+			tracks = append(tracks, words)
 		}
+	}
+	for _, words := range tracks {
+		complain(c.track(scripts, words))
 	}
 	switch {
 	case c.Name == "":
@@ -87,6 +108,20 @@ func Parse(text string) (c *Config, complaints []string, err error) {
 			"clearing", c.Name))
 	}
 	return c, complaints, nil
+}
+
+// track takes in a line of track_script: the name of a script, and perhaps a weight instead of its own.
+func (c *Config) track(scripts []Script, words []string) (complaint string) {
+	i := slices.IndexFunc(scripts, func(s Script) bool { return s.Name == words[0] && s.Command != "" })
+	if i < 0 {
+		return fmt.Sprintf("(%s) track script %s not found, ignoring...", c.Name, words[0])
+	}
+	s := scripts[i]
+	if len(words) > 1 {
+		complaint = s.set(words[1:])
+	}
+	c.Scripts = append(c.Scripts, s)
+	return complaint
 }
 
 // set takes in one setting of the instance. What is wrong with it is returned, and it keeps its default.
@@ -120,9 +155,3 @@ func (c *Config) set(words []string) (complaint string) {
 	}
 	return complaint
 }
-
-// skew is by how much longer a lower priority waits (RFC 3768, 6.1).
-func (c *Config) skew() time.Duration { return time.Duration(256-c.Priority) * time.Second / 256 }
-
-// patience is how long the instance waits for an advertisement before it takes the address.
-func (c *Config) patience() time.Duration { return 3*c.AdvertInt + c.skew() }

@@ -1,8 +1,8 @@
-// Package keepalived models the program that lets two load balancers share one address: one of them has it, and the
-// other one takes it over when the advertisements of the first stop.
+// Package keepalived models the program that lets several load balancers share one address: one of them has it, and
+// another one takes it over when the advertisements of the first stop.
 //
 // Models keepalived 2.2: one instance of VRRP version 2 (keepalived/vrrp/vrrp.c, vrrp_scheduler.c; RFC 3768).
-// Leaves out: scripts that check haproxy, sync groups, unicast peers, authentication, IPv6, LVS and its health checks.
+// Leaves out: sync groups, unicast peers, authentication, IPv6, LVS and its health checks.
 //
 // What always holds: a machine takes the address when it hears no other machine with the same or a higher priority. So
 // both have it while the network between them is cut.

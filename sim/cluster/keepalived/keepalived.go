@@ -23,7 +23,10 @@ const (
 )
 
 // advert is an advertisement. Priority 0: its sender ends, and gives the address up.
-type advert struct{ router, priority int }
+type advert struct {
+	router, priority int
+	cause            sim.EventID // for the trace: the failed script that has lowered the priority
+}
 
 // instance is a running keepalived.
 type instance struct {
@@ -35,11 +38,17 @@ type instance struct {
 	heard   sim.Time          // the last advertisement that counted
 	from    *hardware.Machine // it came from there; nil: there was none
 	lower   sim.Time          // the last one of a lower priority
+	lowerBy sim.EventID       // why its priority is lower than it was configured; 0: it is not
 	leaves  bool              // the last sender gave the address up
+
+	shell    Shell
+	scripts  []*tracked
+	priority int  // with the weights of the scripts
+	fault    bool // a script without a weight fails, or has not run yet
 }
 
 // Main runs keepalived. Exit status 1: there is no instance in its configuration.
-func Main(p *hardware.Process, _ []string) {
+func Main(p *hardware.Process, shell Shell) {
 	text, err := p.Machine().Disk().ReadFile(ConfigPath)
 	if err != nil {
 		p.Exit(1, fmt.Sprintf("Unable to find configuration file %s", ConfigPath))
@@ -54,7 +63,7 @@ func Main(p *hardware.Process, _ []string) {
 		p.Exit(1, err.Error())
 		return
 	}
-	i := &instance{config: config, process: p}
+	i := &instance{config: config, process: p, shell: shell, priority: config.Priority}
 	if i.address, err = shared(p.Machine(), config.Address); err != nil {
 		p.Exit(1, fmt.Sprintf("(%s) %v", config.Name, err))
 		return
@@ -80,12 +89,24 @@ func shared(m *hardware.Machine, text string) (string, error) {
 
 // start begins as a backup, whatever the configuration says, and without an address that was left over.
 func (i *instance) start() {
-	i.log("Entering BACKUP STATE (init)")
 	i.process.Machine().DropAddress(i.address)
 	i.process.Join(group, i.hear)
-	i.heard = i.process.Scope().Now()
-	i.wait(i.config.patience(), i.takeOver)
+	for _, s := range i.config.Scripts {
+		t := &tracked{Script: s, instance: i}
+		i.scripts = append(i.scripts, t)
+		t.run()
+	}
+	if _, i.fault = i.weigh(); !i.fault {
+		i.log("Entering BACKUP STATE (init)")
+		i.hearMaster(nil, i.patience())
+	}
 }
+
+// skew is by how much longer a lower priority waits (RFC 3768, 6.1).
+func (i *instance) skew() time.Duration { return time.Duration(256-i.priority) * time.Second / 256 }
+
+// patience is how long the instance waits for an advertisement before it takes the address.
+func (i *instance) patience() time.Duration { return 3*i.config.AdvertInt + i.skew() }
 
 // wait sets the one timer.
 func (i *instance) wait(d time.Duration, then func()) {
@@ -93,9 +114,20 @@ func (i *instance) wait(d time.Duration, then func()) {
 	i.timer = i.process.Scope().After(d, "VRRP", then)
 }
 
+// advert returns what the instance says of itself.
+func (i *instance) advert() advert {
+	a := advert{router: i.config.RouterID, priority: i.priority}
+	for _, t := range i.scripts {
+		if !t.good {
+			a.cause = t.failed
+		}
+	}
+	return a
+}
+
 // advertise says every advert_int that the address is taken.
 func (i *instance) advertise() {
-	i.process.Multicast(group, advert{i.config.RouterID, i.config.Priority})
+	i.process.Multicast(group, i.advert())
 	i.wait(i.config.AdvertInt, i.advertise)
 }
 
@@ -119,23 +151,23 @@ func (i *instance) takeOver() {
 // hear is what an instance makes of an advertisement of another one (RFC 3768, 6.4.2 and 6.4.3).
 func (i *instance) hear(from *hardware.Machine, datagram any) {
 	a, ok := datagram.(advert)
-	if !ok || a.router != i.config.RouterID {
+	if !ok || a.router != i.config.RouterID || i.fault {
 		return
 	}
 	if i.master {
 		i.hearAsMaster(from, a)
 		return
 	}
-	own := i.config.Priority
+	own := i.priority
 	switch {
 	case a.priority == 0:
 		i.log("Backup received priority 0 advertisement")
-		i.hearMaster(from, i.config.skew())
+		i.hearMaster(from, i.skew())
 		i.leaves = true
 	case a.priority >= own || i.config.NoPreempt:
-		i.hearMaster(from, i.config.patience())
+		i.hearMaster(from, i.patience())
 	default:
-		i.from, i.lower = from, i.process.Scope().Now()
+		i.from, i.lower, i.lowerBy = from, i.process.Scope().Now(), a.cause
 		i.log("received lower priority (%d) advert from %s - discarding", a.priority, from.IP())
 	}
 }
@@ -148,20 +180,20 @@ func (i *instance) hearMaster(from *hardware.Machine, patience time.Duration) {
 
 // hearAsMaster settles which of two masters keeps the address.
 func (i *instance) hearAsMaster(from *hardware.Machine, a advert) {
-	own := i.config.Priority
+	own := i.priority
 	switch {
 	case a.priority == 0:
 		i.advertise()
 	case a.priority > own || a.priority == own && higher(from, i.process.Machine()):
 		i.log("Master received advert from %s with higher priority %d, ours %d", from.IP(), a.priority, own)
 		if i.config.Answers {
-			i.process.Multicast(group, advert{i.config.RouterID, own})
+			i.process.Multicast(group, i.advert())
 		}
 		i.log("Entering BACKUP STATE")
 		i.master = false
 		i.tellLeft(from)
 		i.process.Machine().DropAddress(i.address)
-		i.hearMaster(from, i.config.patience())
+		i.hearMaster(from, i.patience())
 	default:
 		i.log("Received advert from %s with lower priority %d, ours %d, forcing new election", from.IP(), a.priority, own)
 		i.advertise()
@@ -176,16 +208,22 @@ func higher(a, b *hardware.Machine) bool {
 	return first.Compare(second) > 0
 }
 
-// stop is SIGTERM: a master tells the others that it ends.
+// stop is SIGTERM.
 func (i *instance) stop() {
 	i.process.Log(said("Stopping"))
+	i.resign()
+	i.process.Exit(0, "stopped")
+}
+
+// resign has a master give the address up, and tell the others.
+func (i *instance) resign() {
 	if i.master {
+		i.master = false
 		i.log("sent 0 priority")
 		i.process.Multicast(group, advert{router: i.config.RouterID})
 		i.log("removing VIPs.")
 		i.process.Machine().DropAddress(i.address)
 	}
-	i.process.Exit(0, "stopped")
 }
 
 func (i *instance) log(format string, args ...any) {

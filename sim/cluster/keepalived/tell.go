@@ -18,9 +18,12 @@ func (i *instance) tell() {
 		e.Message, e.Setting = "takes the shared address: no other machine has it", ""
 	case i.leaves:
 		e.Message, e.Setting = "takes over the shared address, which "+i.from.Name+" has given up", ""
+	case i.ignores() && i.lowerBy != 0:
+		e.Message, e.Setting = "takes over the shared address from "+i.from.Name+", whose check script fails", ""
+		e.Cause = i.lowerBy
 	case i.ignores():
 		e.Message, e.Setting = "takes the shared address back from "+i.from.Name+", as its priority is higher",
-			fmt.Sprintf("priority %d", i.config.Priority)
+			fmt.Sprintf("priority %d", i.priority)
 	default:
 		e.Message = fmt.Sprintf("takes over the shared address: it has not heard %s for %d.%d s", i.from.Name,
 			silent/time.Second, silent%time.Second/(100*time.Millisecond))

@@ -1,8 +1,8 @@
 // Package logs has what the programs of a cluster have written to their logs, as journalctl, crictl and kubectl show
 // them.
 //
-// It takes the lines that a program has written itself, which is all for etcd and keepalived, and for the others makes
-// more of the trace.
+// It takes the lines that a program has written itself, which is all for etcd, keepalived and kube-vip, and for the
+// others makes more of the trace.
 // Leaves out: what components log of heartbeats and of events of the API.
 //
 // It is driven by calls. Start reading at Of.
@@ -28,7 +28,7 @@ type Line struct {
 }
 
 // Of returns what a component has logged on a machine within [from, to]: what it has written itself and, except for
-// those two, the events that it has reported, its writes and why it gave up, in the form of klog.
+// those three, the events that it has reported, its writes and why it gave up, in the form of klog.
 func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 	var lines []Line
 	outputs := m.Outputs(component)
@@ -39,7 +39,7 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 			}
 		}
 	}
-	if (component == "etcd" || component == "keepalived") && len(outputs) > 0 {
+	if slices.Contains([]string{"etcd", "keepalived", "kube-vip"}, component) && len(outputs) > 0 {
 		return lines
 	}
 	k := m.Datacenter().Kernel()

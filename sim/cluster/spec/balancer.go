@@ -45,6 +45,9 @@ const (
 type LoadBalancer struct {
 	Kind       Kind
 	On         Placement
+	Script     Script // of Keepalived
+	Lease      Lease  // of KubeVIP
+	Balance    bool   // kube-vip spreads the connections over all API servers
 	Check      string // /healthz | /readyz | /livez | tcp
 	Inter      time.Duration
 	Fall, Rise int
@@ -57,8 +60,20 @@ type LoadBalancer struct {
 	Hairpin    Hairpin       // of a cloud
 }
 
+// Script says how keepalived runs its check script, in the words of vrrp_script.
+type Script struct {
+	Interval           time.Duration
+	Fall, Rise, Weight int
+}
+
+// Lease has the times of kube-vip's leader election.
+type Lease struct{ Duration, RenewDeadline, RetryPeriod time.Duration }
+
 // APIPort is the port of the API servers.
 const APIPort = 6443
+
+// besidePort is the port of a haproxy beside an API server, which has APIPort on all addresses. chosen: the usual one.
+const besidePort = 8443
 
 // Balancer returns the kind of the cluster's load balancer, "" if it has none.
 func (c *Cluster) Balancer() Kind {
@@ -89,13 +104,35 @@ func (c *Cluster) Shared() bool {
 	return c.LoadBalancer != nil && (c.LoadBalancer.On == OnControlPlanes || c.LoadBalancer.Count > 1)
 }
 
+// Holds reports whether a machine can be the one that has the address Server.
+func (c *Cluster) Holds(m Machine) bool {
+	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes {
+		return m.Role == RoleControlPlane
+	}
+	return m.Role == RoleLoadBalancer
+}
+
+// Stretched reports whether the shared address moves between zones. That takes one subnet in all of them, because the
+// address moves by ARP. ksim's network is one subnet; that of most clouds is not.
+func (c *Cluster) Stretched() bool {
+	zones := map[string]bool{}
+	for _, m := range c.Machines() {
+		if c.Holds(m) {
+			zones[m.Zone] = true
+		}
+	}
+	return len(zones) > 1
+}
+
 // Balancing returns the processes of the load balancer that run on a machine.
 func (c *Cluster) Balancing(m Machine) []string {
 	switch {
 	case c.hasLocalProxy(m):
 		return []string{c.LoadBalancer.Proxy}
-	case m.Role != RoleLoadBalancer:
+	case !c.Holds(m):
 		return nil
+	case c.Balancer() == KubeVIP:
+		return []string{"kube-vip"}
 	case c.Shared():
 		return []string{"haproxy", "keepalived"}
 	}
@@ -120,7 +157,12 @@ func (c *Cluster) Server() string {
 }
 
 // Port returns the port of Server.
-func (c *Cluster) Port() int { return APIPort }
+func (c *Cluster) Port() int {
+	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes && lb.Kind != KubeVIP {
+		return besidePort
+	}
+	return APIPort
+}
 
 // Endpoint returns Server with its port, which is kubeadm's controlPlaneEndpoint: lb-1:6443.
 func (c *Cluster) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }

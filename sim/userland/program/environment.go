@@ -26,6 +26,7 @@ type Environment struct {
 	Depth   int    // how many commands run inside one another here
 	Budget  *Budget
 	BusyBox bool // the programs are those of BusyBox, as in its image and Alpine's, else GNU's
+	Routine bool // the programs belong to a periodic check: see hardware.Machine.StartRoutine
 	User    User
 	// Address is that of the pod whose network programs use; "": they use the machine's.
 	Address string

@@ -99,7 +99,11 @@ func (c *Call) Spend(kind Work, n int) {
 // main returns. A process that is killed from outside has the status of its signal; one whose caller ends, ends too.
 func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Proc) int) int {
 	done := sim.NewFuture[int]()
-	process := c.Env.Machine.Start(name, func(p *hardware.Process) {
+	start := c.Env.Machine.Start
+	if c.Env.Routine {
+		start = c.Env.Machine.StartRoutine
+	}
+	process := start(name, func(p *hardware.Process) {
 		p.Source = c.Env.Address
 		p.Go(name, func(proc *sim.Proc) {
 			proc.Because(c.Proc.Kernel().Cause())

@@ -1,0 +1,161 @@
+package kubevip
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/controlplane"
+)
+
+const (
+	// Name is that of the program, its image and its pod.
+	Name = "kube-vip"
+	// Kubeconfig is where kube-vip looks for its credentials.
+	Kubeconfig = "/etc/kubernetes/admin.conf"
+
+	image = "ghcr.io/kube-vip/kube-vip:v1.2.3"
+	// clientGo is the release of the library that this version of kube-vip is built with (its go.mod).
+	clientGo = "v1.36"
+	// requestTimeout limits each request (pkg/k8s/client.go).
+	requestTimeout = 10 * time.Second
+	// ownServer is the name that the manifest's hostAliases give to 127.0.0.1.
+	ownServer = "kubernetes"
+)
+
+// Config is what the variables of kube-vip's container say.
+type Config struct {
+	Address  string
+	Port     int
+	Election controlplane.LeaderElectionConfig
+	Balance  bool // lb_enable
+
+	forwarding    string // lb_fwdmethod
+	server        string // kubernetes_addr
+	announceEvery time.Duration
+	checkEvery    time.Duration
+}
+
+// Defaults returns kube-vip's own defaults (cmd/kube-vip.go, pkg/kubevip/config_environment.go).
+func Defaults() *Config {
+	release, err := api.ParseRelease(clientGo)
+	sim.Assert(err == nil, "kube-vip's client-go: %v", err)
+	c := &Config{Port: 6443, Election: controlplane.DefaultLeaderElection("plndr-cp-lock", release), forwarding: "local",
+		announceEvery: 3 * time.Second, checkEvery: 5 * time.Second}
+	c.Election.ReleaseOnCancel, c.Election.RequestTimeout, c.Election.NoEvents = true, requestTimeout, true
+	return c
+}
+
+// Manifest returns the static pod that "kube-vip manifest pod --controlplane --arp --leaderElection" generates.
+func (c *Config) Manifest() []byte {
+	seconds := func(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }
+	port := strconv.Itoa(c.Port)
+	env := []corev1.EnvVar{{Name: "vip_arp", Value: "true"}, {Name: "port", Value: port},
+		{Name: "vip_nodename", ValueFrom: &corev1.EnvVarSource{
+			FieldRef: &corev1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}},
+		{Name: "vip_interface", Value: "eth0"}, {Name: "vip_subnet", Value: "32"}, {Name: "cp_enable", Value: "true"},
+		{Name: "cp_namespace", Value: c.Election.Namespace}, {Name: "vip_leaderelection", Value: "true"},
+		{Name: "vip_leasename", Value: c.Election.Name},
+		{Name: "vip_leaseduration", Value: seconds(c.Election.LeaseDuration)},
+		{Name: "vip_renewdeadline", Value: seconds(c.Election.RenewDeadline)},
+		{Name: "vip_retryperiod", Value: seconds(c.Election.RetryPeriod)}, {Name: "address", Value: c.Address}}
+	if c.Balance {
+		env = append(env, corev1.EnvVar{Name: "lb_enable", Value: "true"}, corev1.EnvVar{Name: "lb_port", Value: port},
+			corev1.EnvVar{Name: "lb_fwdmethod", Value: "masquerade"})
+	}
+	text, err := yaml.Marshal(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
+		ObjectMeta: metav1.ObjectMeta{Name: Name, Namespace: metav1.NamespaceSystem},
+		Spec: corev1.PodSpec{HostNetwork: true,
+			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{ownServer}}},
+			Containers: []corev1.Container{{Name: Name, Image: image, ImagePullPolicy: corev1.PullIfNotPresent,
+				Args: []string{"manager"}, Env: env,
+				SecurityContext: &corev1.SecurityContext{Capabilities: &corev1.Capabilities{
+					Add: []corev1.Capability{"NET_ADMIN", "NET_RAW"}, Drop: []corev1.Capability{"ALL"}}},
+				VolumeMounts: []corev1.VolumeMount{{Name: "kubeconfig", MountPath: Kubeconfig}}}},
+			Volumes: []corev1.Volume{{Name: "kubeconfig",
+				VolumeSource: corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: Kubeconfig}}}}}})
+	sim.Assert(err == nil, "a pod has a form in YAML: %v", err)
+	return text
+}
+
+// parse reads the variables of the container, and returns those that ksim does nothing with. Errors: a value that
+// kube-vip refuses, or a mode that is not modelled.
+func parse(variables map[string]string) (c *Config, ignored []string, err error) {
+	c = Defaults()
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		known, err := c.set(name, variables[name])
+		if err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", name, err)
+		}
+		if !known && name != strings.ToUpper(name) { // the others are not kube-vip's: PATH, HOME
+			ignored = append(ignored, name)
+		}
+	}
+	if arp, _ := strconv.ParseBool(variables["vip_arp"]); !arp {
+		return nil, nil, errors.New("kube-vip without vip_arp=true is not modelled by ksim")
+	}
+	if _, err := netip.ParseAddr(c.Address); err != nil {
+		return nil, nil, fmt.Errorf("could not parse address '%s'", c.Address)
+	}
+	return c, ignored, c.Election.CheckTimes()
+}
+
+// set takes in one variable.
+func (c *Config) set(name, value string) (known bool, err error) {
+	length := func(to *time.Duration, unit time.Duration) {
+		var n int64
+		if n, err = strconv.ParseInt(value, 10, 32); err == nil && n < 1 {
+			err = fmt.Errorf("%d must be greater than zero", n)
+		}
+		*to = time.Duration(n) * unit
+	}
+	switch name {
+	case "address", "vip_address":
+		c.Address = value
+	case "port":
+		c.Port, err = strconv.Atoi(value)
+	case "kubernetes_addr":
+		c.server = value
+	case "vip_nodename":
+		c.Election.Identity = value
+	case "cp_namespace":
+		c.Election.Namespace = value
+	case "vip_leasename":
+		c.Election.Name = value
+	case "vip_leaseduration":
+		length(&c.Election.LeaseDuration, time.Second)
+	case "vip_renewdeadline":
+		length(&c.Election.RenewDeadline, time.Second)
+	case "vip_retryperiod":
+		length(&c.Election.RetryPeriod, time.Second)
+	case "vip_arpRate":
+		length(&c.announceEvery, time.Millisecond)
+	case "backend_health_check_interval":
+		length(&c.checkEvery, time.Second)
+	case "lb_enable":
+		c.Balance, err = strconv.ParseBool(value)
+	case "lb_fwdmethod":
+		c.forwarding = strings.ToLower(value)
+	case "vip_interface":
+		if value != "eth0" && value != "" {
+			err = fmt.Errorf("%s is not valid interface, reason: get %[1]s failed, error: Link not found", value)
+		}
+	case "lb_port":
+		return value == "6443", nil
+	case "vip_arp", "cp_enable", "vip_leaderelection", "vip_subnet", "vip_cidr":
+	default:
+		return false, nil
+	}
+	return true, err
+}
