@@ -55,6 +55,7 @@ var missed = []missing{
 	{"balancer check", midway, "active-active", "at most one request fails"},
 	{"hairpin", midway, "cloud-hairpin", "a third of the requests from cp-1 fail"},
 	{"address takeover", midway, "two-balancers", "lb-2 takes over"},
+	{"check script", midway, "hanging-haproxy", "another node takes the address"},
 	{"upgrade policy", always, "one-minor-at-a-time", "cannot install a newer release"},
 	{"drain refusal", midway, "what-drain-refuses", "a refused drain evicts nothing"},
 	{"eviction timeout", always, "the-old-timeout", "its pod is deleted 2 minutes after"},

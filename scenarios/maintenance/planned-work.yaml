@@ -15,7 +15,8 @@ lesson: |
   workers.
 
   In real life: a single load balancer is the reason why users notice the reboots. `--set topology=stacked-3-two-balancers
-  --set machines='cp-1 cp-2 cp-3 worker-1 worker-2 worker-3 lb-1 lb-2'` shows the difference.
+  --set machines='cp-1 cp-2 cp-3 worker-1 worker-2 worker-3 lb-1 lb-2'` shows the difference. With another topology, name its
+  machines in the same way: `stacked-3-kube-vip` has no `lb-1`.
 
 params:
   topology: stacked-3

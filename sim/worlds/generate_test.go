@@ -127,6 +127,10 @@ func (w *world) chooseCluster() {
 	// Some load balancers need no machine. Not all of them end idle connections, which old clients need: see below.
 	others := []string{"per-node", "per-node, proxy: haproxy", "per-node, proxy: k3s", "dns", "aws, hairpin: works",
 		"azure, hairpin: works", "gcp"}
+	others = append(others, "keepalived")
+	if w.kubeadm {
+		others = append(others, "kube-vip", "kube-vip, balance: true")
+	}
 	if len(w.controlPlanes) > 1 && w.minor >= 20 && w.seed%3 == 0 {
 		w.cluster += ", loadBalancer: {kind: " + others[w.seed/3%uint64(len(others))] + "}"
 	} else if len(w.controlPlanes) > 1 {

@@ -259,7 +259,8 @@ func (f *frame) outside(inside []string) (all []string) {
 func (f *frame) behind(t *scenarios.TrafficResult) facts {
 	about := facts{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
 		"Balancers": f.named(func(m truth.Machine) bool { // not the proxy that a node has for itself
-			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy")
+			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
+				len(m.Addresses) > 0
 		})}
 	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // of shop/web:80
 	namespace, name := parts[len(parts)-2], parts[len(parts)-1]

@@ -116,9 +116,11 @@ var nextClaims = slices.Concat([]claim{
 		return s.member(name).Alarm != ""
 	}},
 	{`takes? writes again`, func(s *state, name string, _ []string) bool { return s.member(name).Alarm == "" }},
-	{`takes? over the shared address`, func(s *state, name string, _ []string) bool {
-		return len(s.machines[name].Addresses) > 0
+	{`drops? the shared address`, func(s *state, name string, _ []string) bool {
+		return len(s.machines[name].Addresses) == 0
 	}},
+	{`(?:takes? over the shared address|(?:becomes? the active|takes? over as|continues? as) kube-vip)`,
+		func(s *state, name string, _ []string) bool { return len(s.machines[name].Addresses) > 0 }},
 	{`starts? again`, func(s *state, name string, _ []string) bool {
 		if machine, ok := s.machines[name]; ok {
 			return machine.Up

@@ -112,6 +112,11 @@ func Opening(run *Run) []string {
 			leaders += list(g.names, 3) + " on " + g.key
 		}
 	}
+	for _, m := range run.Before.Machines {
+		if len(m.Addresses) > 0 && slices.Contains(m.Processes, "kube-apiserver") {
+			leaders += ", shared address on " + m.Name
+		}
+	}
 	lines := []string{leaders}
 	if run.Dated {
 		lines = []string{"all clocks show " + run.Date(0).Format(time.DateTime) + " UTC", leaders}
@@ -257,7 +262,8 @@ func TakeSnapshot(w truth.World) *Snapshot {
 	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), workloads(w.Objects)}
 	s.Etcd.Members = slices.Clone(s.Etcd.Members)
 	for m := range each(s.Machines) {
-		m.Processes = w.Inspect(m.Name).Processes
+		inside := w.Inspect(m.Name)
+		m.Processes, m.Addresses = inside.Processes, inside.Addresses
 	}
 	return s
 }

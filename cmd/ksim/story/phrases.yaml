@@ -179,8 +179,9 @@ ServerUp:
   past: gets requests again
   next: gets requests from the load balancer again
 BecameMaster: {tone: repair, rank: cluster, next: takes over the shared address}
+AddressTaken: {tone: repair, rank: cluster}
 AddressDropped: {tone: loss, rank: cluster, next: drops the shared address}
-CheckScriptFailed: {tone: loss, rank: cluster, next: "counts {its|their} check script as failed"}
+CheckScriptFailed: {tone: loss, rank: cluster}
 CheckScriptPassed: {tone: repair, rank: rest}
 RequestsFail: {tone: loss}
 RequestsSucceed: {tone: repair}

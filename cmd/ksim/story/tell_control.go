@@ -113,6 +113,9 @@ type topic struct {
 
 // topicOf returns the topic of an event, by its reason. An event with an unknown reason is told by its own message.
 func topicOf(e *sim.Event) *topic {
+	if e.Component == "kube-vip" {
+		return &address
+	}
 	if t := topics[e.Reason]; t != nil && (t != &removal || kind(e.Related) == "pod") {
 		return t
 	}
@@ -145,6 +148,7 @@ var (
 	podEnd      = topic{"pod end", 5 * time.Second, onNode, tellMessages, "node"}
 	unnoticed   = topic{"unnoticed", 2 * time.Second, always("nodes"), tellMessages, ""}
 	leadership  = topic{"leadership", 10 * time.Second, ofMachine, tellMessages, ""}
+	address     = topic{"address", time.Second, ofMachine, tellMessages, ""}
 	balancing   = topic{"balancing", 5 * time.Second, ofBalancer, tellBalancer, ""}
 	upgrading   = topic{"upgrading", 90 * time.Second, ofMachine, tellUpgrade, ""}
 	etcdGroup   = topic{"etcd", 2 * time.Second, always("etcd"), tellEtcd, "member"}

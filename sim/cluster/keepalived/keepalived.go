@@ -34,6 +34,7 @@ type instance struct {
 	process *hardware.Process
 	address string // without the length of its network
 	master  bool
+	took    sim.Time          // when it last became master
 	timer   sim.Timer         // of the next advertisement or, for a backup, of the end of its patience
 	heard   sim.Time          // the last advertisement that counted
 	from    *hardware.Machine // it came from there; nil: there was none
@@ -136,7 +137,7 @@ func (i *instance) takeOver() {
 	if i.process.Kernel().Broken("address takeover") {
 		return
 	}
-	i.master = true
+	i.master, i.took = true, i.process.Scope().Now()
 	i.log("Entering MASTER STATE")
 	i.tell()
 	i.process.Machine().TakeAddress(i.address)

@@ -106,7 +106,7 @@ func (t *tracked) ended(status int) {
 		i.process.Log(said(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
 	}
 	t.ran, t.status = true, status
-	if t.streak++; good == t.good && !first || i.process.Kernel().Broken("check script") && !first {
+	if t.streak++; !first && (good == t.good || i.process.Kernel().Broken("check script")) {
 		t.streak = 0
 		t.resting = t.resting || good && i.process.Machine().Datacenter().Rest(t)
 		return

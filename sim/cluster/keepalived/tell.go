@@ -42,7 +42,10 @@ func (i *instance) tellLeft(to *hardware.Machine) {
 	own := i.process.Machine()
 	e := sim.Event{Level: sim.Detail, Reason: "BecameBackup", Object: "machine/" + own.Name,
 		Message: "gives the shared address up to " + to.Name}
-	if own.Datacenter().Holder(i.address) == own && !i.config.Answers {
+	switch {
+	case i.process.Scope().Now().Sub(i.took) < late: // the winner is about to hear this one, and announces itself again
+		e.Level, e.Message = sim.Story, e.Message+", which has taken it at the same moment"
+	case own.Datacenter().Holder(i.address) == own && !i.config.Answers:
 		e.Level, e.Message = sim.Story, e.Message+", but other machines still send their packets here"
 	}
 	i.process.Kernel().Because(i.process.Scope().Emit(e))

@@ -94,11 +94,8 @@ func (i *instance) lookUp(name string) string {
 // lead takes the address.
 func (i *instance) lead(proc *sim.Proc) {
 	m := i.process.Machine()
-	if proc.Kernel().Broken("address takeover") {
-		return
-	}
 	i.log("INFO New leader leader=%s", i.elector.Identity)
-	i.tell("BecameMaster", "takes the shared address")
+	i.tell("AddressTaken", "takes the shared address")
 	m.TakeAddress(i.config.Address)
 	i.since = proc.Now()
 	i.Resume()

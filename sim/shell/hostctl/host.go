@@ -23,7 +23,7 @@ func hostPrograms() []*program.Program {
 		{Name: "ss", Usage: "ss -l [-t] [-n] [-p]", Help: "list the ports on which programs listen", Run: ss},
 		{Name: "nc", Usage: "nc -z [-v] [-w SECONDS] HOST PORT...", Help: "test whether a port accepts connections", Run: nc},
 		{Name: "etcd", Usage: "etcd [--data-dir DIR] ...", Help: "run a member by hand", Run: etcd},
-		{Name: "ip", Usage: "ip [-br] address", Help: "the addresses of this machine", Run: ip},
+		{Name: "ip", Usage: "ip [-br] address [del ADDRESS dev eth0]", Help: "the addresses of this machine", Run: ip},
 	}
 }
 
@@ -122,8 +122,29 @@ func ss(c *call) int {
 	return 0
 }
 
+// deleteAddress removes a shared address that a killed keepalived or kube-vip has left behind.
+func deleteAddress(c *call, prefix, device string) int {
+	m := c.Env.Machine
+	_, shared := m.Addresses()
+	switch address, _, _ := strings.Cut(prefix, "/"); {
+	case device != "eth0":
+		return c.Failf(1, "Cannot find device %q", device)
+	case address == m.IP():
+		return c.Failf(1, "deleting a machine's own address is not modelled by ksim; there is fault isolate")
+	case !slices.Contains(shared, address):
+		return c.Failf(2, "RTNETLINK answers: Cannot assign requested address")
+	default:
+		m.DropAddress(address)
+		return 0
+	}
+}
+
 func ip(c *call) int {
 	words := slices.DeleteFunc(slices.Clone(c.Args[1:]), func(arg string) bool { return arg == "-4" || arg == "-br" })
+	if len(words) == 5 && strings.HasPrefix("address", words[0]) && strings.HasPrefix("delete", words[1]) &&
+		words[3] == "dev" {
+		return deleteAddress(c, words[2], words[4])
+	}
 	shows := len(words) == 1 || len(words) == 2 && words[1] == "show"
 	if !shows || !strings.HasPrefix("address", words[0]) {
 		return c.Failf(1, "ip %s is not modelled by ksim; there is ip address", program.Words(c.Args[1:]))
