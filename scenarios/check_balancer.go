@@ -138,7 +138,8 @@ func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
 	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
 	e.RenewDeadline = c.wholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
 	e.RetryPeriod = c.wholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
-	s.LoadBalancer.Lease = spec.Lease{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline, RetryPeriod: e.RetryPeriod}
+	s.LoadBalancer.Lease = spec.Lease{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline,
+		RetryPeriod: e.RetryPeriod}
 	s.LoadBalancer.Balance = b.Balance
 	if e.CheckTimes() != nil {
 		c.wrong(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+

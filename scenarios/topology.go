@@ -39,14 +39,14 @@ type variant struct{ suffix, settings, title string }
 func variants() []variant {
 	return []variant{
 		{"-kube-vip", "{kind: kube-vip}", "kube-vip"},
-		{"-keepalived", "{kind: keepalived}", "keepalived and haproxy on the control plane nodes"},
+		{"-keepalived", "{kind: keepalived}", "keepalived and haproxy on each control plane node"},
 		{"-per-node", "{kind: per-node}", "nginx on each worker"},
 		{"-per-node-haproxy", "{kind: per-node, proxy: haproxy}", "haproxy on each worker"},
 		{"-per-node-k3s", "{kind: per-node, proxy: k3s}", "the proxy of k3s on each worker"},
 		{"-dns", "{kind: dns}", "DNS round robin"},
-		{"-aws", "{kind: aws}", "a load balancer of AWS"},
-		{"-azure", "{kind: azure}", "a load balancer of Azure"},
-		{"-gcp", "{kind: gcp}", "a load balancer of Google Cloud"},
+		{"-aws", "{kind: aws}", "AWS Network Load Balancer"},
+		{"-azure", "{kind: azure}", "Azure, internal"},
+		{"-gcp", "{kind: gcp}", "Google Cloud, internal"},
 	}
 }
 
@@ -121,7 +121,7 @@ func (p *pattern) read() *source.Node {
 	}
 	if p.balancer != nil {
 		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
-		root.Get("title").Text += ", and " + p.balancer.title
+		root.Get("title").Text += "; load balancer: " + p.balancer.title
 	}
 	return root
 }

@@ -197,7 +197,8 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 	}
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
 	case is != "" && f.state("address", machine.Name) != "":
-		return rankControl, strings.TrimSuffix("address, "+is, ", control plane"), joined(wide, "has the shared address")
+		is = strings.Replace("address, "+is, "address, control plane", "has the address", 1)
+		return rankControl, is, joined(wide, "has the shared address")
 	case is != "":
 		return rankControl, is, wide
 	case f.state("node", machine.Name) != "":

@@ -179,6 +179,7 @@ ServerUp:
   past: gets requests again
   next: gets requests from the load balancer again
 BecameMaster: {tone: repair, rank: cluster, next: takes over the shared address}
+BecameBackup/SameMoment: {rank: rest}
 AddressTaken: {tone: repair, rank: cluster}
 AddressDropped: {tone: loss, rank: cluster, next: drops the shared address}
 CheckScriptFailed: {tone: loss, rank: cluster}
