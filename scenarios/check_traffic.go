@@ -92,6 +92,8 @@ func (c *checker) checkTraffic() {
 			c.wrong(&t.API, "service and api: a probe has only one of them")
 		case c.Place(&t.Service) != nil:
 			c.checkService(t)
+		case t.API == "heartbeat" && t.From != "":
+			c.wrong(&t.From, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
 		case c.Place(&t.API) == nil:
 			c.wrong(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
 		}
