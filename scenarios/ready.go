@@ -102,8 +102,11 @@ func (r *Run) installAddons() error {
 	if release, err := api.ParseRelease(r.Scenario.Spec.Kubernetes); err == nil && release.Minor < 13 {
 		command = "kubeadm alpha phase addon all"
 	}
-	return r.typeIn(shell.NewSession(r.Cluster, first), fmt.Sprintf("%s --control-plane-endpoint %s "+
-		"--pod-network-cidr 10.244.0.0/16", command, r.Scenario.Spec.ProxyEndpoint()), installing)
+	command += " --control-plane-endpoint " + r.Scenario.Spec.ProxyEndpoint() + " --pod-network-cidr 10.244.0.0/16"
+	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // some connections time out
+		command = "until " + command + "; do sleep 1; done"
+	}
+	return r.typeIn(shell.NewSession(r.Cluster, first), command, installing)
 }
 
 // systemPodsToCome lists the pods of the control plane and of the add-ons that are missing or not ready.
