@@ -40,11 +40,11 @@ var exceptions = []exception{
 	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
 	{"sim/shell/kubectl/completion.go", "imports", "cobra", 0, "the scripts that kubectl prints are cobra's"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
-	{"sim/hardware", "package-size", "", 21, "a data centre: machines, disks, the network, and who looks after them"},
+	{"sim/hardware", "package-size", "", 22, "a data centre: machines, disks, the network, and who looks after them"},
 	{"sim/api", "package-size", "", 18, "what all parts know of the API: resources, codec, writes, releases, requests"},
 	{"sim/raft", "package-size", "", 35, "etcd is one program: the loop, the peers, the front, the client"},
 	{"sim/controlplane/apiserver", "package-size", "", 41, "one program, whose verbs, caches and hooks share its storage"},
-	{"sim/cluster", "package-size", "", 20, "what an installation puts on machines, part by part, and what the world does to them"},
+	{"sim/cluster", "package-size", "", 21, "what an installation puts on machines, part by part, and what the world does to them"},
 	{"sim/controlplane/controllers", "package-size", "", 66, "a file for each controller, or each file of a large one"},
 	{"sim/controlplane/scheduler/plugins", "package-size", "", 18, "one file per plugin, as upstream has one package"},
 	{"sim/cluster/containerd", "package-size", "", 16, "the runtime, and a file for each thing that its containers do"},
@@ -54,7 +54,7 @@ var exceptions = []exception{
 	{"sim/shell/kubectl", "package-size", "", 75, "a file for each verb of kubectl, as upstream has a package"},
 	{"sim/shell/kubeadm", "package-size", "", 20, "a file for each command, and for what its phases share"},
 	{"scenarios/condition", "package-size", "", 17, "one language: its types, values, functions, limits and messages"},
-	{"scenarios", "package-size", "", 31, "what a user writes: format, its checks by section, runner, verdicts"},
+	{"scenarios", "package-size", "", 32, "what a user writes: format, its checks by section, runner, verdicts"},
 	{"cmd/ksim/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
 }
 

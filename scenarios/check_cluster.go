@@ -71,9 +71,7 @@ func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
 func (c *checker) checkCluster() {
 	in := &c.Cluster
 	s := &spec.Cluster{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
-		Fsync: or(in.Disk.Fsync, defaultFsync), Flags: map[string][]spec.Flag(in.Flags),
-		Network: spec.Network{Latency: or(in.Network.Latency, defaultLatency), Jitter: or(in.Network.Jitter, defaultJitter),
-			BetweenZones: or(in.Network.BetweenZones, defaultZoneDelay), LossPerMillion: int64(in.Network.Loss)}}
+		Flags: map[string][]spec.Flag(in.Flags)}
 	c.Spec, s.Age = s, in.Age
 	if named := cmp.Or(string(in.Kubernetes), c.origin.Release); named != "" {
 		release, err := api.ParseRelease(named)
@@ -102,6 +100,7 @@ func (c *checker) checkCluster() {
 		c.checkLoadBalancer(in, s)
 		c.checkWorkers(in, s)
 	}
+	c.checkSpeed(in, s)
 	c.checkFlags(in, s)
 	c.checkAddons(in, s)
 }

@@ -83,6 +83,7 @@ type Cluster struct {
 	LoadBalancer  *LoadBalancer `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
 	Network       Network       `yaml:"network" doc:"the network between all machines"`
 	Disk          Disk          `yaml:"disk" doc:"the disks of all machines"`
+	Load          Load          `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
 	Clock         Instant       `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
 	Age           time.Duration `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
 	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
@@ -169,9 +170,10 @@ type Lease struct {
 
 // Network is the network between all machines.
 type Network struct {
-	Latency      *time.Duration `yaml:"latency" doc:"one way; default 500us"`
+	Latency      Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
 	Jitter       *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
-	BetweenZones *time.Duration `yaml:"betweenZones" doc:"added between zones; default 1ms"`
+	BetweenZones Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
+	P99          *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
 	Loss         Share          `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
 }
 
@@ -180,7 +182,20 @@ type Share int64
 
 // Disk is the disk of every machine.
 type Disk struct {
-	Fsync *time.Duration `yaml:"fsync" doc:"time of an fsync; default 1ms"`
+	Fsync Delay          `yaml:"fsync" doc:"time of an fsync, or {p50, p99}; default 1ms"`
+	P99   *time.Duration `yaml:"p99" doc:"a long tail: one fsync in a hundred takes longer than this"`
+}
+
+// Delay is a time that may have a long tail.
+type Delay struct {
+	P50 *time.Duration `yaml:"p50" doc:"the median"`
+	P99 *time.Duration `yaml:"p99" doc:"one in a hundred takes longer than this; default: no tail"`
+}
+
+// Load is what etcd has to write besides what the simulated machines ask of it.
+type Load struct {
+	Nodes  *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
+	Writes *int `yaml:"writes" doc:"further writes a second"`
 }
 
 // Flags are the flags of each component, in the order of the file.

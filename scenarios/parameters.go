@@ -147,7 +147,22 @@ func setFields(root *source.Node, fields []Param) {
 		replaceTopology(root, fields[i].Value)
 	}
 	for _, f := range fields {
-		root.Put(append([]string{"cluster"}, strings.Split(f.Name, ".")...), f.Value)
+		path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
+		if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
+			keepMedian(root, path[:len(path)-1])
+		}
+		root.Put(path, f.Value)
+	}
+}
+
+// keepMedian turns the time at a path into {p50: time}, so that a p99 can be set beside it.
+func keepMedian(root *source.Node, path []string) {
+	at := root
+	for _, key := range path {
+		at = at.Get(key).Meant()
+	}
+	if at != nil && at.Kind == source.Scalar {
+		root.Put(slices.Concat(path, []string{"p50"}), at.Text)
 	}
 }
 

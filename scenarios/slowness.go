@@ -93,7 +93,7 @@ const (
 
 // Guidance returns the published limits for etcd's network and disks that a cluster exceeds while nothing is broken.
 func Guidance(c *spec.Cluster) (all []Crossing) {
-	trip := c.RoundTrip()
+	trip := c.RoundTrip().Round(time.Millisecond)
 	heartbeat := etcdTimer(c, "heartbeat-interval", defaultHeartbeat)
 	election := etcdTimer(c, "election-timeout", time.Second)
 	if trip > suggestedRoundTrip && heartbeat <= defaultHeartbeat {

@@ -38,6 +38,11 @@ func (d *Decoder) Key() string { return d.key }
 // Decode fills what pointer points to.
 func (d *Decoder) Decode(n *Node, pointer any) { d.value(n, reflect.ValueOf(pointer).Elem(), "") }
 
+// DecodeValue is Decode for a Decodable whose whole value is a scalar: messages name its key.
+func (d *Decoder) DecodeValue(n *Node, pointer any) {
+	d.value(n, reflect.ValueOf(pointer).Elem(), d.key)
+}
+
 var durationType = reflect.TypeFor[time.Duration]()
 
 // value decodes n into v; what names it for messages: `duration`, `workers`.

@@ -60,7 +60,8 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 	}
 	c := &Cluster{kernel: k, spec: s, release: release, byName: map[string]*host{}}
 	c.dc = hardware.New(k, hardware.NetworkConfig{Latency: s.Network.Latency, Jitter: s.Network.Jitter,
-		BetweenZones: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion})
+		BetweenZones: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion,
+		LatencyP99: s.Network.LatencyP99, BetweenZonesP99: s.Network.BetweenZonesP99})
 	c.faults, c.world = newFaults(c), newWorld(c)
 	c.dc.Filter(c.filter)
 	c.skew = &skew{cluster: c, told: map[breach]bool{}}
@@ -79,6 +80,7 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 		case spec.RoleAdmin:
 			c.installAdmin(h)
 			c.finishCluster(h)
+			c.installLoad(h)
 		}
 		c.installBalancer(h)
 	}
@@ -110,7 +112,7 @@ const (
 func (c *Cluster) addHost(m spec.Machine) *host {
 	h := &host{Machine: m}
 	h.machine = c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, Fsync: c.spec.Fsync,
-		BootMin: bootMin, BootMax: bootMax, Hidden: m.Name == spec.ExaminerName})
+		FsyncP99: c.spec.FsyncP99, BootMin: bootMin, BootMax: bootMax, Hidden: m.Name == spec.ExaminerName})
 	for i := range c.spec.Workers {
 		if c.spec.Workers[i].Name == m.Name {
 			h.worker = &c.spec.Workers[i]

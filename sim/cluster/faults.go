@@ -300,14 +300,18 @@ func (f *faults) DropLink(a, b string, perMillion int64) error {
 	return nil
 }
 
-// SlowDisk sets how long an fsync takes.
-func (f *faults) SlowDisk(machine string, fsync time.Duration) error {
+// SlowDisk sets how long an fsync takes, and its p99 unless that is 0.
+func (f *faults) SlowDisk(machine string, fsync, p99 time.Duration) error {
 	m, err := f.known([]string{machine})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, "DiskSlowed", "an fsync on %s takes %s", machine, fsync)
-	m[0].Disk().SetSlow(fsync)
+	takes := fsync.String()
+	if p99 > fsync {
+		takes += ", and one in a hundred more than " + p99.String()
+	}
+	f.happen("machine/"+machine, "DiskSlowed", "an fsync on %s takes %s", machine, takes)
+	m[0].Disk().SetSlow(fsync, p99)
 	return nil
 }
 
@@ -386,7 +390,7 @@ func (f *faults) Heal(machines []string) error {
 		chosen = f.cluster.dc.Machines()
 	}
 	for _, m := range chosen {
-		m.Disk().SetSlow(0)
+		m.Disk().SetSlow(0, 0)
 		m.Disk().SetFull(false)
 		m.Clock().Skew(-m.Clock().SkewNow())
 	}

@@ -36,7 +36,7 @@ func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	m := c.Machine("cp-1")
 	was := m.Disk().Fsync()
-	require.NoError(t, c.faults.SlowDisk("cp-1", time.Second))
+	require.NoError(t, c.faults.SlowDisk("cp-1", time.Second, 0))
 	require.NoError(t, c.faults.FullDisk("cp-1"))
 	require.NoError(t, c.faults.SkewClock("cp-1", time.Hour))
 	require.Equal(t, time.Second, m.Disk().Fsync())

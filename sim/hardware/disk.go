@@ -56,23 +56,24 @@ func (r *Rendered) bytes() Bytes {
 // Disk is a machine's disk. What is written is visible at once, and survives a power cut once a program has synced it
 // or Linux has written it back (writeback.go). Syncs are done one after the other.
 type Disk struct {
-	machine   *Machine
-	fsync     time.Duration // without faults
-	slow      time.Duration // instead of fsync, if > 0
-	full      bool
-	bytes     int64 // that ordinary files take
-	fullSince sim.Time
-	fullCause sim.EventID
-	slowed    loss
-	slowest   time.Duration // what it was slowed to last
-	files     map[string]*file
-	paths     []string // sorted
-	logs      map[string]*Log
-	dirs      map[string]bool // made, or emptied; others are where files lie
-	busyUntil sim.Time
-	watches   []*diskWatch
-	free      *fsync
-	journal   journal
+	machine        *Machine
+	fsync          time.Duration // without faults
+	slow           time.Duration // instead of fsync, if > 0
+	tail, slowTail *tail         // of the two
+	full           bool
+	bytes          int64 // that ordinary files take
+	fullSince      sim.Time
+	fullCause      sim.EventID
+	slowed         loss
+	slowest        time.Duration // what it was slowed to last
+	files          map[string]*file
+	paths          []string // sorted
+	logs           map[string]*Log
+	dirs           map[string]bool // made, or emptied; others are where files lie
+	busyUntil      sim.Time
+	watches        []*diskWatch
+	free           *fsync
+	journal        journal
 }
 
 type file struct {
@@ -98,8 +99,8 @@ type diskWatch struct {
 	fn    func(path string)
 }
 
-func newDisk(m *Machine, fsync time.Duration) *Disk {
-	return &Disk{machine: m, fsync: fsync, files: map[string]*file{}, logs: map[string]*Log{},
+func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
+	return &Disk{machine: m, fsync: fsync, tail: newTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
 		dirs: map[string]bool{}}
 }
 
@@ -302,19 +303,37 @@ func (d *Disk) logPaths(path string) []string {
 	return paths
 }
 
-// Fsync returns how long a sync takes now.
-func (d *Disk) Fsync() time.Duration {
+// speed returns the median and the tail of a sync now.
+func (d *Disk) speed() (time.Duration, *tail) {
 	if d.slow > 0 {
-		return d.slow
+		return d.slow, d.slowTail
 	}
-	return d.fsync
+	return d.fsync, d.tail
 }
 
-// SetSlow makes each sync take that long; 0 ends it.
-func (d *Disk) SetSlow(fsync time.Duration) {
+// LongestSync returns how long a sync takes now at most.
+func (d *Disk) LongestSync() time.Duration {
+	median, tail := d.speed()
+	return median + tail.longest()
+}
+
+// drawSync draws how long one sync takes.
+func (d *Disk) drawSync() time.Duration {
+	median, tail := d.speed()
+	if tail == nil {
+		return median
+	}
+	return median + tail.draw(d.machine.dc.kernel.Rand("disk/"+d.machine.Name))
+}
+
+// Wait calls done in scope s after the time of one sync. Other syncs neither wait for it nor hold it up.
+func (d *Disk) Wait(s *sim.Scope, done func()) { s.After(d.drawSync(), "fsync", done) }
+
+// SetSlow makes each sync take that long; 0 ends it. With a p99 above it, that time is the median of a long tail.
+func (d *Disk) SetSlow(fsync, p99 time.Duration) {
 	d.machine.dc.Stir()
-	if d.slow = fsync; fsync > d.fsync {
-		d.slowest = fsync
+	if d.slow, d.slowTail = fsync, newTail(fsync, p99); max(fsync, p99) > d.fsync {
+		d.slowest = d.LongestSync()
 		d.slowed.begin(d.machine.dc.kernel)
 	} else {
 		d.slowed.end(d.machine.dc.kernel)

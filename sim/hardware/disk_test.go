@@ -60,7 +60,7 @@ func TestSyncsAreDoneOneAfterTheOther(t *testing.T) {
 		require.NoError(t, log.Append(i))
 		log.Sync(a.Scope(), func() { done = append(done, k.Now()) })
 	}
-	a.Disk().SetSlow(500 * time.Millisecond)
+	a.Disk().SetSlow(500*time.Millisecond, 0)
 	log.Sync(a.Scope(), func() { done = append(done, k.Now()) })
 	run(t, k, time.Second)
 	ms := sim.Time(time.Millisecond)

@@ -27,7 +27,7 @@ func (c *Conn) Sound() bool {
 // sound returns how long a ping and its answer take, if a server of this package would answer it.
 func (c *Conn) sound() (trip time.Duration, ok bool) {
 	trip, end, ok := c.way()
-	if !ok {
+	if !ok || max(c.net.near.longest(), c.net.far.longest()) > steadyLatency { // an answer may be late by chance
 		return 0, false
 	}
 	_, serves := end.receiver.(*serverConn)

@@ -58,12 +58,15 @@ type NetworkConfig struct {
 	Jitter         time.Duration // a message takes up to that much longer, uniformly
 	BetweenZones   time.Duration // latency between machines of different zones; 0: as Latency
 	LossPerMillion int64         // of messages that are lost and sent again by TCP
+	// LatencyP99 and BetweenZonesP99 give the two times a long tail, and make them medians; 0: none.
+	LatencyP99, BetweenZonesP99 time.Duration
 }
 
 // MachineSpec describes a machine.
 type MachineSpec struct {
 	Name, Zone string
 	Fsync      time.Duration // of its disk
+	FsyncP99   time.Duration // gives it a long tail; 0: none
 	BootMin    time.Duration // from power on to the start of init's services, drawn uniformly
 	BootMax    time.Duration
 	// Hidden is a machine that can reach others and that none can reach: its name and its address mean nothing to them.
@@ -110,7 +113,7 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	m.scope = d.kernel.Root().Child(spec.Name)
 	m.scope.Kill("never switched on")
 	m.clock = &Clock{kernel: d.kernel, dc: d}
-	m.disk = newDisk(m, spec.Fsync)
+	m.disk = newDisk(m, spec.Fsync, spec.FsyncP99)
 	if d.machines = append(d.machines, m); spec.Hidden {
 		d.hidden[m.Name] = m
 		return m

@@ -10,19 +10,20 @@ import (
 
 // network is the wires: latency, loss, and the faults between pairs of machines.
 type network struct {
-	dc      *Datacenter
-	config  NetworkConfig
-	random  *sim.Stream
-	faults  map[pair]*linkFault // empty while nothing is wrong
-	wires   map[pair]wire       // that something was ever wrong with
-	cuts    int                 // isolated machines and cut pairs; 0: nothing can be held
-	frozen  int                 // machines; 0: each that has power answers
-	stalled []*Conn             // ends whose messages a cut holds up, in order
-	free    *delivery
-	calls   sim.Spares[Call]
-	passing passings
-	settled sim.Time      // when something last happened that could stop what passes a proxy
-	kept    []*clientConn // whose pings are computed
+	dc        *Datacenter
+	config    NetworkConfig
+	random    *sim.Stream
+	near, far *tail               // of the latency within a zone and between zones
+	faults    map[pair]*linkFault // empty while nothing is wrong
+	wires     map[pair]wire       // that something was ever wrong with
+	cuts      int                 // isolated machines and cut pairs; 0: nothing can be held
+	frozen    int                 // machines; 0: each that has power answers
+	stalled   []*Conn             // ends whose messages a cut holds up, in order
+	free      *delivery
+	calls     sim.Spares[Call]
+	passing   passings
+	settled   sim.Time      // when something last happened that could stop what passes a proxy
+	kept      []*clientConn // whose pings are computed
 }
 
 type pair struct{ from, to int }
@@ -41,7 +42,8 @@ const loopback = 20 * time.Microsecond
 
 func newNetwork(d *Datacenter, config NetworkConfig) network {
 	return network{dc: d, config: config, random: d.kernel.Rand("network"), faults: map[pair]*linkFault{},
-		wires: map[pair]wire{}}
+		wires: map[pair]wire{}, near: newTail(config.Latency, config.LatencyP99),
+		far: newTail(config.BetweenZones, config.BetweenZonesP99)}
 }
 
 func (n *network) fault(from, to *Machine) *linkFault {
@@ -74,10 +76,15 @@ func (n *network) latency(from, to *Machine) time.Duration {
 	if from == to {
 		return loopback
 	}
-	if n.config.BetweenZones > 0 && from.Zone != to.Zone {
+	if n.apart(from, to) {
 		return n.config.BetweenZones
 	}
 	return n.config.Latency
+}
+
+// apart reports whether the latency between zones applies to two machines.
+func (n *network) apart(from, to *Machine) bool {
+	return n.config.BetweenZones > 0 && from.Zone != to.Zone
 }
 
 // delay draws how long one message takes, retransmissions included.
@@ -97,9 +104,16 @@ func (n *network) disturbed(d time.Duration, from, to *Machine) time.Duration {
 	return d
 }
 
-// hindered adds jitter and faults to the latency between two machines, and returns the share of packets that are lost,
-// per million.
+// hindered adds the tail, jitter and faults to the latency between two machines, and returns the share of packets that
+// are lost, per million.
 func (n *network) hindered(d time.Duration, from, to *Machine) (takes time.Duration, loss int64) {
+	switch {
+	case n.near == nil && n.far == nil || from == to:
+	case n.apart(from, to):
+		d += n.far.draw(n.random)
+	default:
+		d += n.near.draw(n.random)
+	}
 	if n.config.Jitter > 0 {
 		d += time.Duration(n.random.Int64N(int64(n.config.Jitter)))
 	}
@@ -235,7 +249,9 @@ func (m *Machine) Wrong() []string {
 	if m.disk.full {
 		all = append(all, "full disk")
 	}
-	if m.disk.slow > 0 {
+	if m.disk.slowTail != nil {
+		all = append(all, fmt.Sprintf("slow disk: %s each fsync, often more", m.disk.slow))
+	} else if m.disk.slow > 0 {
 		all = append(all, fmt.Sprintf("slow disk: %s each fsync", m.disk.slow))
 	}
 	if skew := m.clock.skew; skew.Abs() >= time.Second {

@@ -34,7 +34,7 @@ const steadyLatency = 50 * time.Millisecond
 
 // Rest reports whether a checker that has just found all well may leave out its checks until Resume is called.
 func (d *Datacenter) Rest(c Checker) bool {
-	if d.kernel.Now().Sub(d.stirred) < settling || d.net.cuts > 0 || len(d.net.faults) > 0 || d.net.config.unsteady() ||
+	if d.kernel.Now().Sub(d.stirred) < settling || d.net.cuts > 0 || len(d.net.faults) > 0 || d.net.unsteady() ||
 		slices.ContainsFunc(d.machines, (*Machine).strained) {
 		return false
 	}
@@ -46,12 +46,13 @@ func (d *Datacenter) Rest(c Checker) bool {
 func (d *Datacenter) OnStir(c Checker) { d.resting = append(d.resting, resting{c, d.kernel.Cause()}) }
 
 // unsteady reports whether a packet may take long without a fault.
-func (c *NetworkConfig) unsteady() bool {
-	return c.LossPerMillion > 0 || max(c.Latency, c.BetweenZones)+c.Jitter > steadyLatency
+func (n *network) unsteady() bool {
+	c := &n.config
+	return c.LossPerMillion > 0 || max(c.Latency+n.near.longest(), c.BetweenZones+n.far.longest())+c.Jitter > steadyLatency
 }
 
 // strained reports whether what runs on the machine may have to wait for its disk.
-func (m *Machine) strained() bool { return m.disk.full || m.disk.Fsync() > steadyLatency }
+func (m *Machine) strained() bool { return m.disk.full || m.disk.LongestSync() > steadyLatency }
 
 // Stir has those that rest check again. It is called before what nobody is told of, so that they see it happen.
 func (d *Datacenter) Stir() {

@@ -26,7 +26,7 @@ func TestCheckersRestUntilSomethingHappens(t *testing.T) {
 		"a partition":       func(d *Datacenter, b *Machine, _ *Process) { d.Cut(d.Machine("a"), b, false) },
 		"a slow link":       func(d *Datacenter, b *Machine, _ *Process) { d.SlowLink(d.Machine("a"), b, time.Second, 0) },
 		"a lossy link":      func(d *Datacenter, b *Machine, _ *Process) { d.DropLink(d.Machine("a"), b, 1000) },
-		"a slow disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetSlow(time.Second) },
+		"a slow disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetSlow(time.Second, 0) },
 		"a full disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetFull(true) },
 		"a lost disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().Lose() },
 		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.Stir() },

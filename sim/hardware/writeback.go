@@ -220,7 +220,7 @@ func (f *fsync) Run() {
 
 // nextSync returns when a sync asked for now is finished.
 func (d *Disk) nextSync() sim.Time {
-	d.busyUntil = max(d.busyUntil, d.machine.dc.kernel.Now()).Add(d.Fsync())
+	d.busyUntil = max(d.busyUntil, d.machine.dc.kernel.Now()).Add(d.drawSync())
 	return d.busyUntil
 }
 

@@ -106,14 +106,14 @@ func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
 				follower, slow := (leader+1)%3, (leader+2)%3
 				client := g.client(g.machines[leader].Name)
 				g.run(time.Second)
-				g.machines[slow].Disk().SetSlow(time.Minute)
+				g.machines[slow].Disk().SetSlow(time.Minute, 0)
 				_, err := g.ask(client, c.request, 5*time.Second)
 				require.NoError(t, err)
 				for _, m := range g.machines {
 					m.PowerOff()
 				}
 				survivor := map[string]int{"leader": follower, "follower": leader}[lost]
-				g.machines[slow].Disk().SetSlow(0)
+				g.machines[slow].Disk().SetSlow(0, 0)
 				g.back(survivor)
 				g.back(slow)
 				g.run(10 * time.Second)
@@ -162,7 +162,7 @@ func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
 	require.NoError(t, g.put(writer, "k", "old"))
 	g.run(time.Second)
 	g.dc.SlowLink(g.machines[leader], g.machines[behind], 200*time.Millisecond, 0)
-	g.machines[behind].Disk().SetSlow(100 * time.Millisecond)
+	g.machines[behind].Disk().SetSlow(100*time.Millisecond, 0)
 	require.NoError(t, g.put(writer, "k", "new"))
 	require.Equal(t, "old", string(g.server(behind).store.Get([]byte("k")).Value()), "it has not heard of it yet")
 	value, err := g.get(reader, "k")

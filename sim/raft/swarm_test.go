@@ -91,7 +91,7 @@ func (w *swarm) fault(kinds []int) {
 	case 3:
 		w.dc.Cut(m, w.machines[(i+1)%len(w.machines)], false) // one way only
 	case 4:
-		m.Disk().SetSlow(w.random.Between(50*time.Millisecond, time.Second))
+		m.Disk().SetSlow(w.random.Between(50*time.Millisecond, time.Second), 0)
 	case 5:
 		w.dc.DropLink(m, w.machines[(i+1)%len(w.machines)], 100_000)
 	case 6:
@@ -107,7 +107,7 @@ func (w *swarm) fault(kinds []int) {
 func (w *swarm) repair() {
 	w.dc.Heal()
 	for i, m := range w.machines {
-		m.Disk().SetSlow(0)
+		m.Disk().SetSlow(0, 0)
 		m.Thaw()
 		if !m.Up() {
 			m.PowerOn()

@@ -44,7 +44,8 @@ func faultVerbs() []faultVerb {
 			0,
 		},
 		{"drop-link", "fault drop-link A B 20%", "lose packets between two machines", []string{"T", "T", "S"}, 0},
-		{"slow-disk", "fault slow-disk TARGET... 500ms", "make each fsync take that long", []string{"T+", "D"}, 0},
+		{"slow-disk", "fault slow-disk TARGET... 500ms [--p99 2s]", "make each fsync take that long",
+			[]string{"T+", "D"}, 0},
 		{"full-disk", "fault full-disk TARGET...", "leave no free space on the disk", []string{"T+"}, 0},
 		{"lose-disk", "fault lose-disk TARGET...", "erase the disk", []string{"T+"}, 0},
 		{"skew-clock", "fault skew-clock TARGET... 30s", "move the wall clock by that time", []string{"T+", "D"}, 0},
@@ -99,6 +100,7 @@ type plan struct {
 	groups     [2][]string
 	length     time.Duration
 	jitter     time.Duration
+	p99        time.Duration
 	perMillion int64
 	oneWay     bool
 	reject     bool
@@ -135,6 +137,8 @@ func parseFault(args []string) (p plan, issue *program.Issue) {
 		flags.BoolVar(&p.reject, "reject", false, "")
 	case "slow-link":
 		flags.DurationVar(&p.jitter, "jitter", 0, "")
+	case "slow-disk":
+		flags.DurationVar(&p.p99, "p99", 0, "")
 	}
 	rest, negative := protectNegative(args[2:])
 	if err := flags.Parse(rest); err != nil {
@@ -149,7 +153,11 @@ func parseFault(args []string) (p plan, issue *program.Issue) {
 		return p, &program.Issue{Arg: 1,
 			Message: "fault " + p.verb.name + ": " + flag + " is missing or below 0; usage: " + p.verb.usage}
 	}
-	if message := p.take(words); message != "" {
+	message := p.take(words)
+	if message == "" && flags.Changed("p99") && (p.p99 < p.length || p.length == 0) {
+		message = "--p99 must be at least the time of an fsync, which must be above 0"
+	}
+	if message != "" {
 		wrong := 1
 		return p, &program.Issue{Arg: wrong, Message: "fault " + p.verb.name + ": " + message + "; usage: " + p.verb.usage}
 	}

@@ -120,7 +120,7 @@ func (p *plan) inject(faults Faults, component, machine string) error {
 	case "isolate":
 		return faults.Isolate(machine)
 	case "slow-disk":
-		return faults.SlowDisk(machine, p.length)
+		return faults.SlowDisk(machine, p.length, p.p99)
 	case "full-disk":
 		return faults.FullDisk(machine)
 	case "lose-disk":

@@ -95,11 +95,11 @@ func (l *lab) SlowLink(a, b string, d, j time.Duration) error {
 func (l *lab) DropLink(a, b string, perMillion int64) error {
 	return l.note("drop %s %s %d", a, b, perMillion)
 }
-func (l *lab) SlowDisk(m string, d time.Duration) error  { return l.note("slow-disk %s %s", m, d) }
-func (l *lab) FullDisk(m string) error                   { return l.note("full-disk %s", m) }
-func (l *lab) LoseDisk(m string) error                   { return l.note("lose-disk %s", m) }
-func (l *lab) SkewClock(m string, d time.Duration) error { return l.note("skew %s %s", m, d) }
-func (l *lab) Heal(machines []string) error              { return l.note("heal %v", machines) }
+func (l *lab) SlowDisk(m string, d, _ time.Duration) error { return l.note("slow-disk %s %s", m, d) }
+func (l *lab) FullDisk(m string) error                     { return l.note("full-disk %s", m) }
+func (l *lab) LoseDisk(m string) error                     { return l.note("lose-disk %s", m) }
+func (l *lab) SkewClock(m string, d time.Duration) error   { return l.note("skew %s %s", m, d) }
+func (l *lab) Heal(machines []string) error                { return l.note("heal %v", machines) }
 func (l *lab) Partition(a, b []string, oneWay, reject bool) error {
 	return l.note("partition %v %v %t %t", a, b, oneWay, reject)
 }

@@ -370,6 +370,12 @@ func Describe(c *spec.Cluster) string {
 	if c.Install == spec.Systemd {
 		workers += ", systemd"
 	}
+	if c.Load.Nodes > 0 {
+		workers += ", the load of " + Count(c.Load.Nodes, "node")
+	}
+	if c.Load.Writes > 0 {
+		workers += fmt.Sprintf(", %s a second", Count(c.Load.Writes, "extra write"))
+	}
 	release := c.Kubernetes
 	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // v1.28 means v1.28.5
 		release = r.Version()

@@ -41,8 +41,9 @@ type Cluster struct {
 	Examiner      bool          // there is a machine, ExaminerName, from which the cluster is examined
 	LoadBalancer  *LoadBalancer // nil: none, clients talk to cp-1
 	Network       Network
-	Fsync         time.Duration     // the median
-	FsyncP99      time.Duration     // 0: every fsync takes the same time
+	Fsync         time.Duration // the median
+	FsyncP99      time.Duration // 0: every fsync takes the same time
+	Load          Load
 	Age           time.Duration     // how long before the machines are switched on the certificates were made
 	Flags         map[string][]Flag // by component, in the order of the file
 	Restored      *Restored         // nil: a new cluster
@@ -78,7 +79,14 @@ type Worker struct {
 // Network is the network between all machines.
 type Network struct {
 	Latency, Jitter, BetweenZones time.Duration
+	LatencyP99, BetweenZonesP99   time.Duration // 0: that time has no tail
 	LossPerMillion                int64
+}
+
+// Load is what etcd has to write besides what the simulated machines ask of it.
+type Load struct {
+	Nodes  int // the size of the whole cluster; 0: only the simulated nodes
+	Writes int // a second, on top of the nodes' heartbeats
 }
 
 // Flag is one command-line flag of a component, without the dashes.
@@ -165,6 +173,14 @@ func (c *Cluster) zone(i int) string {
 		return ""
 	}
 	return c.Zones[(i-1)%len(c.Zones)]
+}
+
+// Nodes returns how many of the machines run a kubelet.
+func (c *Cluster) Nodes() int {
+	if c.Install == Kubeadm {
+		return len(c.Workers) + c.ControlPlanes
+	}
+	return len(c.Workers)
 }
 
 // RoundTrip returns the median round trip between the two etcd members that are farthest apart; 0 for a single member.

@@ -80,7 +80,7 @@ type Faults interface {
 	SlowLink(a, b string, latency, jitter time.Duration) error
 	DropLink(a, b string, perMillion int64) error
 
-	SlowDisk(machine string, fsync time.Duration) error
+	SlowDisk(machine string, fsync, p99 time.Duration) error // p99 0: every fsync takes the same time
 	FullDisk(machine string) error
 	LoseDisk(machine string) error
 	SkewClock(machine string, d time.Duration) error
