@@ -59,6 +59,7 @@ var missed = []missing{
 	{"upgrade policy", always, "one-minor-at-a-time", "cannot install a newer release"},
 	{"drain refusal", midway, "what-drain-refuses", "a refused drain evicts nothing"},
 	{"eviction timeout", always, "the-old-timeout", "its pod is deleted 2 minutes after"},
+	{"database commit", always, "./sim/raft TestRequestsTakeAsLongAsMeasured", "fsync 100 ms: all"},
 	{"election", midway, "election", "becomes a candidate"},
 	{"linearizable read", midway, "quorum-loss", "no linearizable read succeeds"},
 	{"TaintToleration", always, "noexecute-taint", "only two pods are ready"},

@@ -341,6 +341,6 @@ never:
   - "Real containers: no recording had a real container runtime, a network plugin or kube-proxy."
   - "Other releases: only v1.36.0 was measured. For v1.11 to v1.35 and v1.37, ksim follows their source code and release notes. v1.38 behaves like v1.37."
   - "An installation with kubeadm, an upgrade, or a certificate that expires."
-  - "Clusters with more than 13 nodes, or with any load."
+  - "Failures in clusters with more than 13 nodes, or with any load."
   - "Other load balancers than haproxy and keepalived, above all those of cloud providers."
   - "Lost packets and limited bandwidth."

@@ -18,9 +18,12 @@ type outcome struct {
 	err      error
 }
 
-// apply applies committed entries in order. While the database is being defragmented they wait.
+// apply applies committed entries in order. While the database is being committed or defragmented they wait.
 func (s *Server) apply(entries []pb.Entry) {
 	if s.blocked {
+		if len(s.unapplied) == 0 {
+			s.backend.waiting = s.kernel.Now()
+		}
 		s.unapplied = append(s.unapplied, entries...)
 		return
 	}
@@ -37,6 +40,7 @@ func (s *Server) apply(entries []pb.Entry) {
 		s.applied, s.appliedAt = e.Index, e.Term
 	}
 	if len(entries) > 0 {
+		s.backend.written(s)
 		s.reads.applied()
 		s.process.Changed()
 	}

@@ -2,8 +2,8 @@
 // watches, leases, membership, and the client (clientv3). It knows keys and bytes and nothing of Kubernetes.
 //
 // It leaves out TLS between members, authentication, discovery, the v2 store, downgrades and corruption checks;
-// applying an entry takes no time, except while a member defragments; a proxy, a gateway and auto-compaction are not
-// there.
+// applying an entry takes no time, except while a member commits or defragments its database; a proxy, a gateway and
+// auto-compaction are not there.
 //
 // What always holds: a write is acknowledged only when raft has committed it and the member has applied it; what a
 // member has told anyone is on its disk first; members that have applied the same index have equal stores; no

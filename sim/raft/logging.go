@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/raft/logline"
@@ -186,12 +188,14 @@ func (s *Server) logStopped(x *peer) {
 	s.log.info("rafthttp/peer.go:321", "stopped remote peer", "remote-peer-id", id)
 }
 
-// logRequest is what a member logs of a write that took long (api/v3rpc/interceptor.go, v3.6).
+// logRequest is what a member logs of a request that took long (api/v3rpc/interceptor.go, v3.6).
 func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 	method, content := "Txn", ""
 	switch r := call.request.(type) {
 	case *PutRequest:
 		method, content = "Put", fmt.Sprintf("key:%q value_size:%d ", r.Key, len(r.Value))
+	case *RangeRequest:
+		method, content = "Range", rangeText(r)
 	case *DeleteRangeRequest:
 		method, content = "DeleteRange", fmt.Sprintf("key:%q ", r.Key)
 	case *TxnRequest:
@@ -209,30 +213,45 @@ func (s *Server) logRequest(call *serverCall, took time.Duration, failed bool) {
 		len(content), "response count", answers, "response size", 28*answers, "request content", content)
 }
 
-// logSlowReads is what a member logs of reads that waited for the leader (etcdserver/txn/util.go). Of each it tells how
-// long the round took in which it was answered.
-func (s *Server) logSlowReads(waiting []reader, took time.Duration, err error) {
-	for _, who := range waiting {
-		call, ok := who.(*serverCall)
-		if !ok {
-			continue
-		}
-		r, ok := call.request.(*RangeRequest)
-		if !ok {
-			continue
-		}
-		request := fmt.Sprintf("key:%q ", r.Key)
-		if len(r.RangeEnd) > 0 {
-			request += fmt.Sprintf("range_end:%q ", r.RangeEnd)
-		}
-		if r.Limit > 0 {
-			request += fmt.Sprintf("limit:%d ", r.Limit)
-		}
-		fields := []any{"took", took, "expected-duration", slowApply, "prefix", "read-only range ", "request", request,
-			"response", ""}
-		if err != nil {
-			fields = append(fields, "error", err.Error())
-		}
-		s.log.warn("txn/util.go:93", "apply request took too long", fields...)
+// logIfSlow logs a call that ends now, if it took long. A read counts as slow with its wait for the leader
+// (etcdserver/txn/util.go).
+func (c *serverCall) logIfSlow(err error) {
+	s := c.conn.serving.server
+	took := s.kernel.Now().Sub(c.began)
+	if took <= slowApply {
+		return
 	}
+	if r, ok := c.request.(*RangeRequest); ok {
+		s.logTooLong(took, "read-only range ", rangeText(r), err)
+	}
+	if took > slowRequest {
+		s.logRequest(c, took, err != nil)
+	}
+}
+
+// logSlowApply logs the entry that has waited for the database. Entries behind it wait before they are timed.
+func (s *Server) logSlowApply(e *pb.Entry, took time.Duration) {
+	if e.Type == pb.EntryNormal && len(e.Data) > 0 && e.Index > s.applied {
+		id, _ := s.entries.decode(e.Index, e.Data)
+		s.logTooLong(took, "", fmt.Sprintf("header:<ID:%d > ", id), nil)
+	}
+}
+
+func (s *Server) logTooLong(took time.Duration, prefix, request string, err error) {
+	fields := []any{"took", took, "expected-duration", slowApply, "prefix", prefix, "request", request, "response", ""}
+	if err != nil {
+		fields = append(fields, "error", err.Error())
+	}
+	s.log.warn("txn/util.go:93", "apply request took too long", fields...)
+}
+
+func rangeText(r *RangeRequest) string {
+	text := fmt.Sprintf("key:%q ", r.Key)
+	if len(r.RangeEnd) > 0 {
+		text += fmt.Sprintf("range_end:%q ", r.RangeEnd)
+	}
+	if r.Limit > 0 {
+		text += fmt.Sprintf("limit:%d ", r.Limit)
+	}
+	return text
 }

@@ -114,18 +114,9 @@ func (s *Server) defragment(call *serverCall) {
 	took := 10*time.Millisecond + time.Duration(s.store.SizeInUse())*time.Second/defragBandwidth
 	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
 	s.scope.After(took, "defragment", func() {
-		defer s.catch()
-		s.blocked = false
 		s.store.Defragment()
 		s.log.info("v3rpc/maintenance.go:125", "finished defragment")
-		waiting := s.unapplied
-		s.unapplied = nil
-		s.apply(waiting)
-		later := s.watches.later
-		s.watches.later = nil
-		for _, read := range later {
-			read()
-		}
+		s.unblock()
 		call.answer(&DefragmentResponse{s.header()}, nil)
 	})
 }

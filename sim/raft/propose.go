@@ -344,9 +344,6 @@ func (r *readLoop) firstCommitInTerm() {
 
 func (r *readLoop) end(err error) {
 	waiting := r.current
-	if took := r.server.kernel.Now().Sub(r.started); took > slowApply {
-		r.server.logSlowReads(waiting, took, err)
-	}
 	r.current, r.id, r.index = nil, 0, 0
 	r.timer.Stop()
 	for _, who := range waiting {

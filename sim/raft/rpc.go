@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"slices"
 
 	"ksim/sim"
@@ -40,6 +41,7 @@ type serverCall struct {
 	conn    *clientConn
 	id      uint64
 	request any
+	began   sim.Time
 	watch   *watchStream
 	done    bool
 	reply   serverAnswer
@@ -171,7 +173,7 @@ func (cc *clientConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *clientRequest:
 		call := cc.serving.calls.Take()
-		call.conn, call.id, call.request = cc, m.id, m.request
+		call.conn, call.id, call.request, call.began = cc, m.id, m.request, cc.serving.server.kernel.Now()
 		cc.calls = append(cc.calls, call)
 		cc.serving.server.dispatch(call, m.request)
 	case *claim:
@@ -203,6 +205,9 @@ func (cc *clientConn) drop(call *serverCall) {
 }
 
 func (c *serverCall) abandon() {
+	if _, reads := c.request.(*RangeRequest); reads && !c.done {
+		c.logIfSlow(context.Canceled)
+	}
 	c.done = true
 	if c.watch != nil {
 		c.watch.close()
@@ -218,11 +223,7 @@ func (c *serverCall) answer(response any, err error) {
 		return
 	}
 	c.done = true
-	if c.writes.to != nil {
-		if s := c.conn.serving.server; s.kernel.Now().Sub(c.writes.start) > slowRequest {
-			s.logRequest(c, s.kernel.Now().Sub(c.writes.start), err != nil)
-		}
-	}
+	c.logIfSlow(err)
 	if err != nil {
 		response = nil
 	}
@@ -330,7 +331,7 @@ func (c *serverCall) caughtUp(err error) {
 // read answers a range, or a transaction that only reads, from the store as it is now.
 func (c *serverCall) read() {
 	s := c.conn.serving.server
-	if s.blocked { // the database is being defragmented
+	if s.blocked { // the database is being committed or defragmented
 		s.watches.later = append(s.watches.later, c.readNow)
 		return
 	}

@@ -18,7 +18,7 @@ import (
 //
 // Models etcd's EtcdServer and raftNode (server/etcdserver/server.go and raft.go, v3.6): the raft loop, which
 // persists, sends and applies. Leaves out: the v2 store, downgrades, corruption checks; applying
-// takes no time, except while the database is defragmented.
+// takes no time, except while the database is committed or defragmented.
 type Server struct {
 	process *hardware.Process
 	scope   *sim.Scope
@@ -65,10 +65,11 @@ type Server struct {
 	alarmed    sim.EventID // what led to the last of them
 	access     access
 	unapplied  []pb.Entry // committed, but applying is blocked
-	blocked    bool       // a defragmentation is under way
-	snapshotAt uint64     // applied index of the newest snapshot on disk
-	saving     bool       // a snapshot is being written
-	incoming   *Database  // that came with a MsgSnap, until raft hands its snapshot out
+	blocked    bool       // the database is being committed or defragmented
+	backend    backend
+	snapshotAt uint64    // applied index of the newest snapshot on disk
+	saving     bool      // a snapshot is being written
+	incoming   *Database // that came with a MsgSnap, until raft hands its snapshot out
 
 	proposals  proposals
 	reads      readLoop

@@ -1,0 +1,352 @@
+package raft
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/sim/hardware"
+	"ksim/sim/raft/logline"
+)
+
+// These tests repeat measurements of three real members of etcd 3.6.16 with distant zones and slow disks. The member m1
+// leads, and each client runs beside the member that it asks. docs/latency.md describes the measurements.
+
+var update = flag.Bool("update", false, "write the tables of docs/latency.md anew")
+
+const ms = time.Millisecond
+
+const leader, follower, third = 0, 1, 2
+
+// slowness is a setup: delays in milliseconds.
+type slowness struct {
+	apart, thirdApart int    // one way: between all members, or between m3 and the others
+	fsync             int    // of these members:
+	disks             string // all, leader, follower
+}
+
+func (s slowness) String() string {
+	switch {
+	case s.thirdApart > 0:
+		return fmt.Sprintf("m3 %d ms away", s.thirdApart)
+	case s.fsync > 0:
+		return fmt.Sprintf("fsync %d ms: %s", s.fsync, s.disks)
+	}
+	return fmt.Sprintf("%d ms apart", s.apart)
+}
+
+func apart(ms int) slowness               { return slowness{apart: ms} }
+func disks(which string, ms int) slowness { return slowness{fsync: ms, disks: which} }
+
+// bench is a group under a slowness.
+type bench struct {
+	*group
+	beside [3]*Client
+	logged map[string]int // by member and message: "m1 slow fdatasync"
+}
+
+func newBench(t *testing.T, seed uint64, s slowness, flags ...string) *bench {
+	b := &bench{group: newGroup(t, seed, 3, flags...), logged: map[string]int{}}
+	for b.run(time.Second); b.leader() < 0; {
+		b.run(time.Second)
+	}
+	for i, m := range b.machines {
+		b.beside[i] = NewClient(m.Start("client", func(*hardware.Process) {}),
+			ClientConfig{Endpoints: []string{"127.0.0.1:2379"}})
+		b.server(i).log.sink = func(l *logline.Line) { b.logged[m.Name+" "+l.Message]++ }
+	}
+	_, err := b.ask(b.beside[b.leader()], &MoveLeaderRequest{b.server(leader).id}, 5*time.Second)
+	require.NoError(t, err)
+	for _, unit := range []time.Duration{ms / 2, ms} { // in two steps, because a sudden delay is a silence
+		b.run(2 * time.Second)
+		for i, m := range b.machines {
+			for j, other := range b.machines {
+				if delay := max(s.apart, map[bool]int{true: s.thirdApart}[i == third || j == third]); i != j {
+					b.dc.SlowLink(m, other, time.Duration(delay)*unit, 0)
+				}
+			}
+		}
+	}
+	for i, m := range b.machines {
+		if s.disks == "all" || s.disks == [...]string{"leader", "follower", "third"}[i] {
+			m.Disk().SetSlow(time.Duration(s.fsync)*ms, 0)
+		}
+	}
+	b.run(3*time.Second + b.k.Rand("test").Between(0, time.Second))
+	require.Equal(t, leader, b.leader())
+	clear(b.logged)
+	return b
+}
+
+func write() any        { return &PutRequest{Key: []byte("k"), Value: []byte("v")} }
+func linearizable() any { return &RangeRequest{Key: []byte("k")} }
+func serializable() any { return &RangeRequest{Key: []byte("k"), Serializable: true} }
+
+// loop has a client send one request after the other, with a pause of up to that long, and collects their times.
+func (b *bench) loop(at int, request func() any, pause time.Duration) *[]time.Duration {
+	took := new([]time.Duration)
+	var next func()
+	next = func() {
+		began := b.k.Now()
+		b.beside[at].Start(request(), time.Minute, func(_ any, err error) {
+			assert.NoError(b.t, err)
+			*took = append(*took, b.k.Now().Sub(began))
+			b.k.Root().After(b.k.Rand("test").Between(0, pause), "pause", next)
+		})
+	}
+	next()
+	return took
+}
+
+// collect runs until a loop has that many times.
+func (b *bench) collect(took *[]time.Duration, n int) []time.Duration {
+	for len(*took) < n {
+		b.run(100 * ms)
+	}
+	return *took
+}
+
+// table is a table of docs/latency.md.
+type table struct {
+	t     *testing.T
+	noise time.Duration
+	rows  strings.Builder
+}
+
+// percentile adds a row for a percentile of n measurements. The measured value must lie where 95 % of such percentiles
+// of ksim's times lie, give or take the noise. Where differs says that it does not, it must not.
+func (tb *table) percentile(title string, percent, measured, n int, times []time.Duration, differs bool) {
+	slices.Sort(times)
+	at := func(share float64) time.Duration {
+		return times[min(max(int(share*float64(len(times))), 0), len(times)-1)]
+	}
+	share, was := float64(percent)/100, time.Duration(measured)*ms
+	margin := 2 * math.Sqrt(share*(1-share)/float64(n))
+	low, high := at(share-margin)-tb.noise, at(share+margin)+tb.noise
+	assert.Equal(tb.t, !differs, low <= was && was <= high, "%s: measured %s, ksim %s to %s", title, was, low, high)
+	fmt.Fprintf(&tb.rows, "| %s | %d | %d%s |\n", title, measured, at(share).Round(ms)/ms,
+		map[bool]string{true: " (differs)"}[differs])
+}
+
+// isDocumented compares the table with the one of that name in the document.
+func (tb *table) isDocumented(name string) {
+	const path = "../../docs/latency.md"
+	text, err := os.ReadFile(path)
+	require.NoError(tb.t, err)
+	head, rest, found := strings.Cut(string(text), "<!-- table: "+name+" -->\n")
+	require.True(tb.t, found)
+	old, tail, _ := strings.Cut(rest, "<!-- end -->")
+	rows := "| setup | | measured | ksim |\n|---|---|---|---|\n" + tb.rows.String()
+	if *update {
+		require.NoError(tb.t, os.WriteFile(path, []byte(head+"<!-- table: "+name+" -->\n"+rows+"<!-- end -->"+tail), 0o644))
+		return
+	}
+	assert.Equal(tb.t, rows, old, "go test ./sim/raft -run AsMeasured -update")
+}
+
+func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
+	const steady, sparse = 40 * ms, time.Minute
+	requests := map[string]func() any{"write": write, "read": linearizable, "serializable read": serializable}
+	tb := &table{t: t, noise: 11 * ms} // the largest median that was measured without any delay
+	for _, c := range []struct {
+		setup     slowness
+		what      string
+		at        int
+		pause     time.Duration
+		median, n int
+	}{
+		{apart(10), "write", leader, steady, 24, 300},
+		{apart(10), "write", follower, steady, 48, 300},
+		{apart(50), "write", leader, steady, 106, 300},
+		{apart(50), "write", follower, steady, 210, 300},
+		{apart(50), "read", leader, steady, 106, 300},
+		{apart(50), "read", follower, steady, 209, 300},
+		{apart(50), "serializable read", follower, steady, 1, 300},
+		{slowness{thirdApart: 100}, "write", leader, steady, 1, 300},
+		{slowness{thirdApart: 100}, "write", follower, steady, 2, 300},
+		{slowness{thirdApart: 100}, "write", third, steady, 203, 300},
+		{disks("all", 100), "write", leader, sparse, 106, 25},
+		{disks("leader", 100), "write", follower, sparse, 109, 25},
+		{disks("follower", 100), "write", leader, sparse, 4, 25},
+		{disks("follower", 100), "write", follower, sparse, 108, 25},
+		{disks("all", 10), "write", leader, steady, 15, 120},
+		{disks("all", 30), "write", leader, steady, 42, 120},
+		{disks("all", 100), "write", leader, steady, 285, 127},
+		{disks("all", 100), "write", follower, steady, 284, 130},
+		{disks("all", 300), "write", leader, steady, 682, 57},
+		{disks("all", 1100), "write", leader, steady, 2281, 18},
+		{disks("leader", 300), "write", leader, steady, 686, 57},
+		{disks("leader", 300), "write", follower, steady, 310, 120},
+		{disks("follower", 300), "write", leader, steady, 12, 200},
+		{disks("follower", 300), "write", follower, steady, 682, 58},
+	} {
+		b := newBench(t, 1, c.setup)
+		times := b.collect(b.loop(c.at, requests[c.what], c.pause), c.n)
+		title := fmt.Sprintf("%s | %s%s at m%d", c.setup, map[bool]string{true: "sparse "}[c.pause == sparse], c.what, c.at+1)
+		tb.percentile(title, 50, c.median, c.n, times, false)
+	}
+	tb.isDocumented("requests")
+}
+
+// One client writes at the leader without a pause. Two clients read at the leader and two at a follower.
+func TestReadsBesideAWriterTakeAsLongAsMeasured(t *testing.T) {
+	tb := &table{t: t, noise: 75 * ms} // the smallest p90 that was measured with these clients and without any delay
+	for _, c := range []struct {
+		setup   slowness
+		p90, n  [4]int // read at m1 and m2, serializable read at m1 and m2
+		differs int    // which of the four, from 1
+	}{
+		{disks("all", 300), [4]int{696, 669, 595, 596}, [4]int{27, 43, 110, 106}, 0},
+		{disks("leader", 300), [4]int{687, 279, 593, 15}, [4]int{30, 199, 102, 400}, 2},
+		{disks("follower", 300), [4]int{27, 1371, 14, 600}, [4]int{400, 21, 400, 107}, 0},
+	} {
+		b := newBench(t, 1, c.setup)
+		b.loop(leader, write, 0)
+		loops := []*[]time.Duration{b.loop(leader, linearizable, 40*ms), b.loop(follower, linearizable, 40*ms),
+			b.loop(leader, serializable, 40*ms), b.loop(follower, serializable, 40*ms)}
+		b.run(20 * time.Second)
+		for i, what := range []string{"read at m1", "read at m2", "serializable read at m1", "serializable read at m2"} {
+			tb.percentile(fmt.Sprintf("%s | %s", c.setup, what), 90, c.p90[i], c.n[i], *loops[i], c.differs == i+1)
+		}
+	}
+	tb.isDocumented("reads")
+}
+
+func TestThroughputIsAsMeasured(t *testing.T) {
+	const length = 10 * time.Second
+	tb := &table{t: t}
+	for _, c := range []struct {
+		setup     slowness
+		clients   int
+		perSecond float64
+		differs   bool
+	}{
+		{disks("all", 30), 1, 24.1, false},
+		{disks("all", 30), 10, 98.9, false},
+		{disks("all", 30), 100, 920, false},
+		{disks("all", 100), 1, 3.4, false},
+		{disks("all", 100), 10, 25.1, true},
+		{disks("all", 100), 100, 208, true},
+		{disks("all", 300), 100, 78.5, false},
+		{disks("leader", 100), 1, 3.4, false},
+		{disks("leader", 100), 10, 32.9, false},
+		{disks("leader", 100), 100, 327, false},
+		{disks("leader", 300), 100, 121, false},
+	} {
+		b := newBench(t, 1, c.setup)
+		before := b.server(leader).store.Revision()
+		for range c.clients {
+			b.loop(leader, write, ms) // a real client needs a moment, too
+		}
+		b.run(length)
+		got := float64(b.server(leader).store.Revision()-before) / length.Seconds()
+		assert.Equal(t, c.differs, math.Abs(got/c.perSecond-1) > 0.15, "%s, %d clients: %g", c.setup, c.clients, got)
+		fmt.Fprintf(&tb.rows, "| %s | clients: %d | %g | %g%s |\n", c.setup, c.clients, c.perSecond, got,
+			map[bool]string{true: " (differs)"}[c.differs])
+	}
+	tb.isDocumented("throughput")
+}
+
+// The leader stands still. The time counts until both other members name the same new leader.
+func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
+	tb := &table{t: t}
+	for _, c := range []struct {
+		setup                slowness
+		heartbeat, median, n int
+	}{
+		{apart(0), 100, 1133, 30},
+		{apart(25), 100, 1286, 30},
+		{apart(100), 100, 1732, 30},
+		{apart(250), 100, 4609, 15},
+		{apart(400), 100, 5909, 12},
+		{apart(600), 100, 12422, 10},
+		{apart(100), 250, 3435, 12},
+		{apart(250), 500, 7809, 8},
+		{disks("all", 300), 100, 1939, 12},
+		{disks("all", 1000), 100, 3333, 8},
+	} {
+		var times []time.Duration
+		for seed := range uint64(40) {
+			b := newBench(t, seed, c.setup, fmt.Sprint("--heartbeat-interval=", c.heartbeat),
+				fmt.Sprint("--election-timeout=", 10*c.heartbeat))
+			began, lost, m2, m3 := b.k.Now(), b.server(leader).id, b.server(follower), b.server(third)
+			b.members[leader].Signal(hardware.SIGSTOP)
+			for (m2.lead == lost || m2.lead == 0 || m2.lead != m3.lead) && b.k.Now().Sub(began) < 2*time.Minute {
+				b.run(5 * ms)
+			}
+			times = append(times, b.k.Now().Sub(began))
+		}
+		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30] // the short series had a busy machine
+		tb.percentile(fmt.Sprintf("%s | timeout %d ms", c.setup, 10*c.heartbeat), 50, c.median, c.n, times, false)
+	}
+	tb.isDocumented("elections")
+}
+
+// Real members kept their leader in these setups, and logged these lines or did not.
+func TestSlowMembersKeepTheirLeaderAndLogWhy(t *testing.T) {
+	const (
+		apply   = "apply request took too long"
+		retry   = "waiting for ReadIndex response took too long, retrying"
+		stats   = "request stats"
+		sync    = "slow fdatasync"
+		tooLate = "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk"
+	)
+	for _, c := range []struct {
+		setup   slowness
+		request func() any
+		at      int
+		each    []string // once for each request
+		some    []string
+	}{
+		{apart(25), linearizable, leader, nil, nil},
+		{apart(25), linearizable, follower, []string{apply}, nil},
+		{apart(50), write, follower, nil, nil},
+		{apart(100), write, follower, []string{stats}, nil},
+		{apart(250), linearizable, follower, []string{apply, stats}, []string{retry}},
+		{apart(500), write, leader, []string{stats}, nil},
+		{disks("all", 30), write, leader, nil, nil},
+		{disks("all", 300), write, leader, nil, []string{apply, stats, tooLate}},
+		{disks("follower", 1100), write, follower, []string{stats}, []string{apply, sync}},
+	} {
+		b := newBench(t, 1, c.setup)
+		term := b.server(leader).term
+		requests := len(b.collect(b.loop(c.at, c.request, 40*ms), 100))
+		assert.Equal(t, term, b.server(leader).term, c.setup)
+		for _, message := range []string{apply, retry, stats, sync, tooLate} {
+			lines := b.logged[b.machines[c.at].Name+" "+message]
+			if slices.Contains(c.each, message) {
+				assert.Equal(t, requests, lines, "%s: %s", c.setup, message)
+			} else {
+				assert.Equal(t, slices.Contains(c.some, message), lines > 0, "%s: %s", c.setup, message)
+			}
+		}
+	}
+}
+
+// A real leader whose fsync took 1.1 s stayed the leader, although a follower asked for pre-votes once. That
+// depends on the timeouts that the followers have drawn: only the shortest ones end within 1.1 s.
+func TestALeaderWithASecondForEachFsyncMostlyStays(t *testing.T) {
+	const runs = 40
+	stayed := 0
+	for seed := range uint64(runs) {
+		b := newBench(t, seed, disks("leader", 1100))
+		term, answered := b.server(leader).term, func(any, error) {}
+		for range 20 {
+			b.beside[leader].Start(write(), time.Minute, answered)
+			b.run(2300 * ms)
+		}
+		if b.server(leader).term == term {
+			stayed++
+		}
+	}
+	t.Log(stayed, "of", runs)
+	assert.Greater(t, stayed, runs/2)
+}
