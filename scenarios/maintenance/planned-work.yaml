@@ -14,13 +14,13 @@ lesson: |
   release. Then `kubeadm upgrade apply` runs on the first control plane node, and `kubeadm upgrade node` on the others and on the
   workers.
 
-  In real life: a single load balancer is the reason why users notice the reboots. `--set topology=stacked-3-two-balancers
-  --set machines='cp-1 cp-2 cp-3 worker-1 worker-2 worker-3 lb-1 lb-2'` shows the difference. With another topology, name its
-  machines in the same way: `stacked-3-kube-vip` has no `lb-1`.
+  In real life: a single load balancer is the reason why users notice the reboots. `--set topology=stacked-3-two-balancers`
+  shows the difference, and so does `--set topology=stacked-3-kube-vip`. `--set machines='etcd-1 etcd-2 cp-1'` chooses other
+  machines than the nodes and the load balancers, or another order.
 
 params:
   topology: stacked-3
-  machines: cp-1 cp-2 cp-3 worker-1 worker-2 worker-3 lb-1   # in this order
+  machines: $nodes $(balancers)   # or their names, in the order of the work
   work: reboot               # or upgrade
   takes: 90s                 # how long a reboot takes
   release: 1.37.0            # to upgrade to
@@ -61,6 +61,7 @@ steps:
     at: 1m
     run: |
       nodes=" $(kubectl get nodes -o jsonpath='{.items[*].metadata.name}') "
+      balancers() { [ ${work} = upgrade ] || for m in lb-1 lb-2; do [ -z "$(dig +short $m)" ] || echo $m; done; }
       how="apply --yes v${release}"
       drained() { [[ $nodes != *" $1 "* ]] || until kubectl drain $1 --ignore-daemonsets --force; do sleep 10; done; }
       minor=$(echo ${release} | cut -d. -f2) key=/etc/apt/keyrings/kubernetes-apt-keyring.gpg

@@ -85,7 +85,7 @@ func TestMomentsOfTheLibraryThatWereToldWrongly(t *testing.T) {
 		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},     // to save half a minute
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 85 * time.Second, "repair fail until 1:50", "all is well"}, // other machines follow
+		{"planned-work", 85 * time.Second, "repair fail until 2:00", "all is well"}, // other machines follow
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
 		{"learner", 104 * time.Second, "All is well", "can lose"}, // one only learns
 	} {
