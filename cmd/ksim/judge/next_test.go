@@ -12,6 +12,7 @@ import (
 
 	"ksim/scenarios"
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
 )
 
 const someForm = `(?:the )?(.+?)` // names, or a number of pods
@@ -44,7 +45,7 @@ var nextClaims = slices.Concat([]claim{
 				lost := strings.HasSuffix(words[1], "more")
 				at, ok := m.first(max(m.then-checks, 0), func(s *state) bool {
 					if lost {
-						return !s.api[name] || len(s.machines[name].Wrong) > 0 || s.slow()
+						return m.failsChecks(s, name)
 					}
 					return s.api[name] || s.running("API server on "+name) // a check may pass between two that fail
 				})
@@ -54,6 +55,9 @@ var nextClaims = slices.Concat([]claim{
 			}
 			return ""
 		}},
+	{someForm + ` fails its health check, too, so all API servers get requests$`, func(m *instant, words []string) string {
+		return wrongIf(!m.failsChecks(m.witness.at(m.then), namesIn(words[0])[0]), "it is healthy")
+	}},
 	{`evictions stop: all nodes are NotReady$`, func(m *instant, _ []string) string {
 		return m.turns(func(s *state) bool {
 			return !slices.ContainsFunc(s.objects["nodes"], func(o api.Object) bool { return s.ready(o.GetName()) == "True" })
@@ -291,4 +295,10 @@ func (m *instant) several(said string, is func(*state, string) bool) string {
 		return "" // others follow a second later
 	}
 	return differs("are", len(begun), said)
+}
+
+// failsChecks reports whether a load balancer's checks of an API server can fail. They have no credentials.
+func (m *instant) failsChecks(s *state, name string) bool {
+	return !s.api[name] || len(s.machines[name].Wrong) > 0 || s.slow() ||
+		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
 }

@@ -172,6 +172,7 @@ ServerDown:
   next: gets no more requests from the load balancer
 ServerDown/ConnectionFailed:
   past: "{is|are} skipped for 10 s at a time: a connection has failed"
+ServerDown/FailsOpen: {next: "fails its health check, too, so all API servers get requests"}
 ServerDown/TunnelBroken: {past: "gets no more requests: the agent's tunnel {to it is|to them is} broken"}
 ServerUp:
   tone: repair
