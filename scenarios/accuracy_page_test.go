@@ -26,8 +26,8 @@ are the least and the most of %d runs with different seeds.
 
 Most failures were recorded only once, and all of them on one machine. [How it was measured](#how-it-was-measured) says
 what was real. The scripts that made the recordings are not part of this project. To repeat a recording, use the
-commands below on a cluster of your own. [Another page](latency.md#measured-and-simulated) compares the times of requests
-and elections with distant zones and slow disks.
+commands below on a cluster of your own. [Another page](latency.md#measured-and-simulated) compares the times of
+requests and elections with distant zones and slow disks.
 `
 
 const differsHead = `

@@ -27,7 +27,8 @@ func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
 		{"kube-vip loses power", "{kind: kube-vip}", crash, 15 - 2, 15 + 2*4.4},
 		{"kube-vip loses its API server", "{kind: kube-vip}", stopAPI, 15 - 2, 15 + 2*4.4},
 		{"kube-vip with a short Lease", short, crash, 5 - 1, 5 + 2*2.2},
-		{"kube-vip releases the Lease", "{kind: kube-vip}", "ssh $it mv /etc/kubernetes/manifests/kube-vip.yaml /root", 0, 4.4},
+		{"kube-vip releases the Lease", "{kind: kube-vip}",
+			"ssh $it mv /etc/kubernetes/manifests/kube-vip.yaml /root", 0, 4.4},
 		// The last advertisement was up to a second ago; a backup waits 3.6 s.
 		{"keepalived loses power", "{kind: keepalived, on: machines}", crash, 2.6, 3.6},
 		// The first of ten runs, 3 s apart, begins within 3 s; the last one takes 2 s.

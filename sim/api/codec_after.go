@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Most writes change few fields of an object. Encoding and decoding only these saves a twentieth of the time and a tenth of the
-// memory of a cluster with 20,000 pods.
+// Most writes change few fields of an object. Encoding and decoding only these saves time, and the versions of an
+// object share the memory of the other fields.
 
 // errIrregular says that a message has a field that its type lacks, or has its fields in an unusual order.
 var errIrregular = errors.New("the message is not as Encode writes it")

@@ -1,7 +1,7 @@
 package raft
 
 import (
-	"context"
+	"errors"
 	"slices"
 
 	"ksim/sim"
@@ -206,7 +206,7 @@ func (cc *clientConn) drop(call *serverCall) {
 
 func (c *serverCall) abandon() {
 	if _, reads := c.request.(*RangeRequest); reads && !c.done {
-		c.logIfSlow(context.Canceled)
+		c.logIfSlow(errors.New("context canceled"))
 	}
 	c.done = true
 	if c.watch != nil {

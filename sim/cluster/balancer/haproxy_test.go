@@ -35,7 +35,9 @@ func newSite(t *testing.T) *site {
 		Retries: 1, Redispatch: true, CheckPath: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Servers: []ServerConfig{{"cp-1", "cp-1:6443"}, {"cp-2", "cp-2:6443"}}}
 	require.NoError(t, s.dc.Machine("lb-1").Disk().WriteFile(HAProxyPath, []byte(config.Text())))
-	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) { HAProxy(p, []string{"-f", HAProxyPath}) })
+	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) {
+		HAProxy(p, []string{"-f", HAProxyPath})
+	})
 	s.client = s.dc.Machine("admin").Start("client", func(*hardware.Process) {})
 	s.until(t, time.Second)
 	return s
