@@ -150,6 +150,9 @@ var nextClaims = slices.Concat([]claim{
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *state, name string, _ []string) bool {
 		return !s.member(name).Up // another may have its name
 	}},
+	{`gives? up as kube-vip`, func(s *state, name string, _ []string) bool { // the address stays a little longer
+		return len(s.machines[name].Addresses) == 0 || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
+	}},
 	{`gives? up as (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
 		component := componentOf(words[0]) // it works until it has ended
 		return !slices.Contains(s.leaders[component], name) || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
