@@ -49,6 +49,7 @@ type restClient struct {
 	address   string
 	limiter   *limiter // nil: no limit
 	spares    *exchangeSpares
+	resent    bool // it has sent a request a second time
 }
 
 // exchangeSpares is of exchanges that are over, and serves all clients again and again.
@@ -78,12 +79,25 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 // CloseConnections closes the connections of a client, and of those that share them: what is under way on them fails,
 // and the next request dials.
 func CloseConnections(c api.Client) {
+	if rest := restOf(c); rest != nil {
+		rest.transport.Close()
+	}
+}
+
+// HasResent reports whether a client has ever sent a request a second time. The first server may still work on such a
+// request when the second one has answered, so its memory must not be used again.
+func HasResent(c api.Client) bool {
+	rest := restOf(c)
+	return rest != nil && rest.resent
+}
+
+// restOf returns the client that sends the requests of another one, nil if that is a test's.
+func restOf(c api.Client) *restClient {
 	if limited, ok := c.(*throttled); ok {
 		c = limited.Client
 	}
-	if rest, ok := c.(*restClient); ok {
-		rest.transport.Close()
-	}
+	rest, _ := c.(*restClient)
+	return rest
 }
 
 // Scope returns the lifetime of the client's process.
@@ -213,6 +227,7 @@ func (e *exchange) Message(msg any) {
 func (e *exchange) Ended(answer any, err error) {
 	if wait, again := e.retryAfter(err); again {
 		e.attempts++
+		e.client.resent = true
 		e.retry = e.client.Scope().After(wait, "retry", e.again)
 		return
 	}

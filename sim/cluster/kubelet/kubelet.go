@@ -31,8 +31,6 @@ const (
 
 // Kubelet is one run of the kubelet.
 type Kubelet struct {
-	reconnected bool // it has closed its connections while requests were under way
-
 	process *hardware.Process
 	machine *hardware.Machine
 	kernel  *sim.Kernel

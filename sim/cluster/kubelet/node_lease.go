@@ -112,7 +112,6 @@ func (c *leaseController) updated(answer *api.Response, err error) {
 // behind them may be dead without anybody saying so (onRepeatedHeartbeatFailure).
 func (kl *Kubelet) heartbeatFailed(try int) {
 	if try > 0 && kl.options.Release.ClosesConnections {
-		kl.reconnected = true
 		controlplane.CloseConnections(kl.heartbeat)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 )
 
 // posting is the status manager's thread: it writes one status after the other, each with a read, a write and, where a
@@ -38,7 +39,7 @@ func (w *posting) init(m *statusManager) {
 	w.m, w.running = m, true // until start
 	w.answered = func(answer *api.Response, err error) {
 		// A read that was sent again may still be at its first server.
-		if w.update != nil && err == nil && !w.m.kl.reconnected {
+		if w.update != nil && err == nil && !controlplane.HasResent(w.m.kl.client) {
 			w.m.kl.draft.updates.Give(w.update)
 		}
 		w.update = nil
