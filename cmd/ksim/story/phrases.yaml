@@ -125,6 +125,7 @@ LeaderElection/Overtaken:
   next: is no longer the active $lock
   past: "stops: $name has taken over"
   said: *leader
+StartLimitHit: {tone: loss, rank: rest, next: "ends, and systemd gives {it|them} up"}
 ServiceExited: {tone: loss, rank: rest, next: "ends, and systemd starts {it|them} again"}
 Upgrading: {}
 VersionSkew: {}
@@ -180,7 +181,7 @@ ServerUp:
   past: gets requests again
   next: gets requests from the load balancer again
 BecameMaster: {tone: repair, rank: cluster, next: takes over the shared address}
-BecameBackup/SameMoment: {rank: rest}
+AddressYielded: {rank: rest} # two machines took it at the same moment
 AddressTaken: {tone: repair, rank: cluster}
 AddressDropped: {tone: loss, rank: cluster, next: drops the shared address}
 CheckScriptFailed: {tone: loss, rank: cluster}

@@ -44,7 +44,8 @@ func (i *instance) tellLeft(to *hardware.Machine) {
 		Message: "gives the shared address up to " + to.Name}
 	switch {
 	case i.process.Scope().Now().Sub(i.took) < late: // the winner is about to hear this one, and announces itself again
-		e.Level, e.How, e.Message = sim.Story, "SameMoment", e.Message+", which has taken it at the same moment"
+		e.Level, e.Reason = sim.Story, "AddressYielded"
+		e.Message += ", which has taken it at the same moment"
 	case own.Datacenter().Holder(i.address) == own && !i.config.Answers:
 		e.Level, e.Message = sim.Story, e.Message+", but other machines still send their packets here"
 	}
