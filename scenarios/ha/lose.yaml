@@ -14,6 +14,7 @@ lesson: |
       ksim run lose --set fail=lb-1
       ksim run lose --set fail='cp-1 cp-2'
       ksim run lose --set topology=two-locations --set fail=zone/a
+      ksim run lose --set topology=stacked-3-kube-vip --set fail='$(ssh lb hostname)'   # the node that has the address
 
   The order matters. If a worker fails first and the load balancer later, users of the application hardly notice. The
   other way round, the API cannot learn that the worker is dead, and some of the requests fail until the load balancer

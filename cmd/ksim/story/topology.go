@@ -140,9 +140,13 @@ func (t *Topology) SinglePoints() []string {
 	return names
 }
 
-// Example names a machine or a zone whose failure is worth a look.
+// Example names a machine or a zone whose failure is worth a look, as a word for a shell.
 func (t *Topology) Example() string {
-	if len(t.Single) == 0 {
+	switch {
+	case len(t.Single) > 0:
+	case t.Machines[0].runs("kube-vip"): // any node may have the address, and users notice only the loss of that one
+		return "'$(ssh lb hostname)'"
+	default:
 		return t.Machines[0].Name
 	}
 	return t.Single[len(t.Single)-1].Failed
