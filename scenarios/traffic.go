@@ -50,11 +50,14 @@ const probeUser = "kubernetes-admin"
 // get through slices and kube-proxies, which takes up to a second and a half.
 const servicesBegin = 2 * time.Second
 
+// Within returns how long a probe waits for an answer.
+func (t *Traffic) Within() time.Duration { return or(t.Timeout, trafficTimeout) }
+
 // startProbes starts the traffic at time zero.
 func (r *Run) startProbes() {
 	for i := range r.Scenario.Traffic {
 		p := &probe{run: r, spec: &r.Scenario.Traffic[i], met: newRecord(&r.Scenario.Traffic[i])}
-		p.within = or(p.spec.Timeout, trafficTimeout)
+		p.within = p.spec.Within()
 		p.address = r.Scenario.Spec.Endpoint()
 		for _, m := range r.Scenario.Spec.Machines() {
 			if m.Name == p.spec.From && m.Role != spec.RoleAdmin {
@@ -320,6 +323,9 @@ func (p *probe) decide(s *shot, what string) {
 	s.ended, s.what, s.cause = p.run.Now(), what, k.Cause()
 	if what == "" && s.ended-s.at > p.spec.lateAfter() {
 		p.met.late++
+	}
+	if tell := p.run.options.Probed; tell != nil {
+		tell(p.spec.Name, s.at, s.ended-s.at, what == "")
 	}
 	for _, spell := range p.met.note(s) {
 		p.tell(spell)

@@ -27,7 +27,7 @@ func (t *Traffic) forPods() bool { return t.API == "repair" || t.API == "schedul
 // lateAfter returns how long a probe may take that is not late. A pod needs its time.
 func (t *Traffic) lateAfter() time.Duration {
 	if t.forPods() {
-		return or(t.Late, or(t.Timeout, trafficTimeout))
+		return or(t.Late, t.Within())
 	}
 	return or(t.Late, trafficLate)
 }

@@ -49,7 +49,7 @@ type record struct {
 // newRecord returns the empty record of a probe.
 func newRecord(t *Traffic) record {
 	if t.forPods() {
-		return record{slow: or(t.Timeout, trafficTimeout), calm: 3}
+		return record{slow: t.Within(), calm: 3}
 	}
 	return record{slow: slow, calm: calmRow}
 }

@@ -164,6 +164,23 @@ func parseFault(args []string) (p plan, issue *program.Issue) {
 	return p, nil
 }
 
+// Fault is a fault as it was typed, for programs that translate it.
+type Fault struct {
+	Verb, Namespace string
+	Targets         []string
+	Groups          [2][]string // of a partition
+	Length, Jitter  time.Duration
+	PerMillion      int64
+	OneWay, Reject  bool
+}
+
+// ParseFault reads the words of a command, from "fault" on.
+func ParseFault(args []string) (f Fault, ok bool) {
+	p, issue := parseFault(args)
+	return Fault{p.verb.name, p.namespace, p.targets, p.groups, p.length, p.jitter, p.perMillion, p.oneWay, p.reject},
+		issue == nil
+}
+
 // protectNegative marks durations below zero, which a flag parser would take for flags unless they follow one.
 func protectNegative(args []string) (marked []string, mark string) {
 	mark = "\x00"
