@@ -1,0 +1,337 @@
+package experiment
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/yaml"
+)
+
+// Observation is what a cluster has shown, real or simulated.
+type Observation struct {
+	events    []*series
+	byName    map[string]*series
+	marks     map[string]*mark    // by the step's id
+	probes    map[string][]sample // by name
+	machines  map[string]string   // the timeline's names by the real ones
+	hasEvents bool                // a file of events was read, even if its list is empty
+}
+
+// NewObservation returns an empty observation.
+func NewObservation() *Observation {
+	return &Observation{byName: map[string]*series{}, marks: map[string]*mark{}, probes: map[string][]sample{},
+		machines: map[string]string{}}
+}
+
+type object struct{ Kind, Namespace, Name string }
+
+// series is one Event object. The API counts repetitions in it, and keeps only the first and the last time.
+type series struct {
+	kind   string
+	object object
+	times  []time.Time // those that are known, in order
+	count  int
+	exact  bool // the times are not cut to whole seconds
+}
+
+// mark says when a step was done, and to which machines.
+type mark struct {
+	at       time.Time
+	machines []string
+	from     string // where it was found
+}
+
+// sample is one request of a probe.
+type sample struct {
+	sent time.Time
+	took time.Duration
+	ok   bool
+}
+
+// document is what kubectl prints: a list, an event of a watch, or an Event of core/v1 or events.k8s.io.
+type document struct {
+	Kind     string
+	Items    []document
+	Object   *document
+	Metadata struct {
+		Namespace, Name, UID string
+		CreationTimestamp    time.Time
+	}
+	InvolvedObject, Regarding                         object
+	Reason, Message, Note                             string
+	Source, DeprecatedSource                          struct{ Component string }
+	ReportingComponent, ReportingController           string
+	EventTime, FirstTimestamp, LastTimestamp          time.Time
+	DeprecatedFirstTimestamp, DeprecatedLastTimestamp time.Time
+	Count, DeprecatedCount                            int
+	Series                                            struct {
+		Count            int
+		LastObservedTime time.Time
+	}
+}
+
+const wantedInput = "want what kubectl get events -A -o json prints, or a log of probes"
+
+// logBegins matches a log: its first line that is no comment begins with a time.
+var logBegins = regexp.MustCompile(`^(\s*#.*\n)*\s*\d`)
+
+// Read adds a file of events or a log.
+func (o *Observation) Read(file string, data []byte) error {
+	if logBegins.Match(data) {
+		return o.readLog(file, string(data))
+	}
+	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(data), 4096)
+	for read := 0; ; {
+		var raw json.RawMessage
+		err := decoder.Decode(&raw)
+		switch {
+		case errors.Is(err, io.EOF) && read > 0:
+			o.hasEvents = true
+			return nil
+		case errors.Is(err, io.EOF):
+			err = errors.New("it is empty")
+		case err == nil && (len(raw) == 0 || string(raw) == "null"):
+			continue
+		case err == nil:
+			err = o.addJSON(raw)
+		}
+		if read++; err != nil {
+			return fmt.Errorf("%s: document %d: %w; %s", file, read, err, wantedInput)
+		}
+	}
+}
+
+func (o *Observation) addJSON(raw []byte) error {
+	var d document
+	var into any = &d
+	if raw[0] == '[' {
+		d.Kind, into = "List", &d.Items
+	} else if raw[0] != '{' {
+		return errors.New("it is text, not an object")
+	}
+	if err := json.Unmarshal(raw, into); err != nil {
+		return err
+	}
+	return o.add(&d)
+}
+
+// injected matches the objects that the workflow for Chaos Mesh creates: the fault's number, and its delay.
+var injected = regexp.MustCompile(`^ksim-fault-(\d+)-in-(\d+s)-`)
+
+func (o *Observation) add(d *document) error {
+	if d.Object != nil {
+		return o.add(d.Object)
+	}
+	if d.Items != nil || d.Kind == "List" || d.Kind == "EventList" {
+		for i := range d.Items {
+			if err := o.add(&d.Items[i]); err != nil {
+				return fmt.Errorf("item %d: %w", i+1, err)
+			}
+		}
+		return nil
+	}
+	about := cmp.Or(d.InvolvedObject, d.Regarding)
+	if about.Name == "" || d.Kind != "" && d.Kind != "Event" {
+		return fmt.Errorf("this %s is not an Event", cmp.Or(d.Kind, "object"))
+	}
+	last := cmp.Or(d.Series.LastObservedTime, d.LastTimestamp, d.DeprecatedLastTimestamp)
+	first := cmp.Or(d.EventTime, d.FirstTimestamp, d.DeprecatedFirstTimestamp, last, d.Metadata.CreationTimestamp)
+	if first.IsZero() {
+		return fmt.Errorf("the event %s of %s has no time", d.Reason, about.Name)
+	}
+	if m := injected.FindStringSubmatch(about.Name); m != nil && d.Reason == "Applied" {
+		delay, _ := time.ParseDuration(m[2]) // cannot fail: it has matched
+		o.mark("fault "+m[1], mark{at: first.Add(delay), from: "Chaos Mesh's event Applied"})
+	}
+	about.Namespace = cmp.Or(about.Namespace, d.Metadata.Namespace, "default")
+	s := series{object: about, times: []time.Time{first}, count: max(d.Count, d.DeprecatedCount, d.Series.Count, 1),
+		exact: first.Nanosecond() != 0, kind: eventName(d.Reason, cmp.Or(d.Message, d.Note),
+			cmp.Or(d.Source.Component, d.DeprecatedSource.Component, d.ReportingComponent, d.ReportingController))}
+	if last.Sub(first) >= resolution {
+		s.times = append(s.times, last)
+	}
+	o.merge(fmt.Sprint(d.Metadata.Name, d.Reason, about, first), s)
+	return nil
+}
+
+// merge adds a version of an Event object.
+func (o *Observation) merge(name string, s series) {
+	switch known := o.byName[name]; {
+	case s.kind == "":
+	case known == nil:
+		o.byName[name], o.events = &s, append(o.events, &s)
+	default:
+		known.count, known.times = max(known.count, s.count), append(known.times, s.times...)
+		slices.SortFunc(known.times, time.Time.Compare)
+		known.times = slices.CompactFunc(known.times, time.Time.Equal)
+	}
+}
+
+// mark notes a step. If it is noted several times, the earliest time counts.
+func (o *Observation) mark(id string, m mark) {
+	if known := o.marks[id]; known != nil {
+		if m.machines = append(m.machines, known.machines...); known.at.Before(m.at) {
+			m.at, m.from = known.at, known.from
+		}
+	}
+	o.marks[id] = &m
+}
+
+// ReadTime reads seconds since 1970, as 1773478920.25, or a time as 2026-03-14T09:02:00Z.
+func ReadTime(text string) (time.Time, error) {
+	if since, err := time.ParseDuration(text + "s"); err == nil && !strings.ContainsAny(text, "hmnu") {
+		return time.Unix(0, 0).Add(since).UTC(), nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return at, fmt.Errorf("%q is not a time; want 2026-03-14T09:02:00Z, or seconds since 1970", text)
+	}
+	return at, nil
+}
+
+func (o *Observation) readLog(file, text string) error {
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		if words := strings.Fields(line); len(words) > 0 {
+			if err := o.readLine(file, words); err != nil {
+				return fmt.Errorf("%s:%d: %w", file, i+1, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Observation) readLine(file string, words []string) error {
+	at, err := ReadTime(words[0])
+	if err != nil {
+		return err
+	}
+	switch n := len(words); {
+	case n == 5 && words[1] == "probe" && (words[3] == "ok" || words[3] == "failed"):
+		took, err := time.ParseDuration(words[4] + "s")
+		if err != nil {
+			return fmt.Errorf("%q is not a number of seconds", words[4])
+		}
+		o.probes[words[2]] = append(o.probes[words[2]], sample{at, took, words[3] == "ok"})
+	case n == 4 && words[1] == "machine":
+		o.machines[words[3]] = words[2]
+	case n >= 3 && (words[1] == "fault" || words[1] == "step") && isNumber(words[2]):
+		o.mark(words[1]+" "+words[2], mark{at, words[3:], file})
+	default:
+		return fmt.Errorf("%q; want a time and then one of: probe NAME ok|failed SECONDS, fault N [HOST...], step N, "+
+			"machine NAME HOST", strings.Join(words, " "))
+	}
+	return nil
+}
+
+func isNumber(word string) bool {
+	_, err := strconv.Atoi(word)
+	return err == nil
+}
+
+// resolution is that of most events' timestamps.
+const resolution = time.Second
+
+// phase is when a step was done in an observation.
+type phase struct {
+	at    time.Time
+	slack time.Duration // by how much that may be wrong
+}
+
+// key is what an entry is matched by.
+type key struct {
+	step      int
+	event, of string
+}
+
+// firsts returns when each kind of event first happened to each subject after each step, up to an end.
+func (o *Observation) firsts(n names, phases []phase, end time.Time) map[key]time.Time {
+	firsts := map[key]time.Time{}
+	for _, s := range o.events {
+		of := n.subjectOf(s.object)
+		for _, at := range s.times {
+			k, latest := key{-1, s.kind, of}, at
+			if !s.exact {
+				latest = at.Add(resolution - 1)
+			}
+			for i, p := range phases {
+				if !latest.Before(p.at.Add(-p.slack)) && (k.step < 0 || p.at.After(phases[k.step].at)) {
+					k.step = i
+				}
+			}
+			if known, is := firsts[k]; of != "" && k.step >= 0 && !at.After(end) && (!is || at.Before(known)) {
+				firsts[k] = at
+			}
+		}
+	}
+	return firsts
+}
+
+// The figures of a probe in the time after a step.
+const (
+	longestOutage = "longestOutage" // the longest time between two answers
+	lastFailure   = "lastFailure"   // how long after the step the last request was sent that failed; 0: none did
+	p50Rise       = "p50Rise"       // how much slower answers were than the median before the first step
+	p90Rise       = "p90Rise"
+)
+
+// figures measures a probe between two times. Percentiles count from the median before time zero, which takes out what
+// the probe itself costs. They are missing if no request was answered; all are missing if none was sent.
+func (o *Observation) figures(probe string, zero, from, to time.Time) map[string]time.Duration {
+	var before, during []time.Duration
+	answers, ends, failed := []time.Time{from}, from, from
+	for _, s := range o.probes[probe] {
+		answered := s.sent.Add(s.took)
+		if ends = later(ends, s.sent); s.ok && answered.Before(zero) {
+			before = append(before, s.took)
+		}
+		switch {
+		case s.ok && answered.After(from) && answered.Before(to):
+			during, answers = append(during, s.took), append(answers, answered)
+		case !s.ok && s.sent.Before(to):
+			failed = later(failed, s.sent)
+		}
+	}
+	if !ends.After(from) {
+		return nil
+	}
+	if ends.After(to) {
+		ends = to
+	}
+	answers = append(answers, ends)
+	slices.SortFunc(answers, time.Time.Compare)
+	figures := map[string]time.Duration{longestOutage: 0, lastFailure: failed.Sub(from)}
+	for i, at := range answers[1:] {
+		figures[longestOutage] = max(figures[longestOutage], at.Sub(answers[i]))
+	}
+	if during != nil {
+		usual := percentile(before, 50)
+		figures[p50Rise], figures[p90Rise] = max(percentile(during, 50)-usual, 0), max(percentile(during, 90)-usual, 0)
+	}
+	return figures
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// percentile sorts the values; it returns 0 if there are none.
+func percentile(values []time.Duration, percent int) time.Duration {
+	if len(values) == 0 {
+		return 0
+	}
+	slices.Sort(values)
+	return values[(len(values)-1)*percent/100]
+}

@@ -1,0 +1,356 @@
+#!/usr/bin/env bash
+{{header}}
+#
+# THIS SCRIPT BREAKS A REAL CLUSTER. Read it first, and run it only where you may do that.
+#
+#   1. Enter the names of your machines under "Your cluster" below.
+#   2. bash THIS setup      creates the scenario's workloads; replace images that do not exist
+#   3. bash THIS run        asks you, does the steps, and collects events and probes
+#   4. ksim verify THIS -f ksim-observed/events.json ksim-observed/probes.log
+#
+# "bash THIS observe" only collects, for faults that a chaos tool causes. When the script ends, also by Ctrl-C, it
+# undoes its faults, but not the other commands of the steps. It needs bash 5, kubectl, and ssh with sudo on the
+# machines. All clocks must be synchronised.
+#
+{{timeline}}
+set -a # steps may start other scripts, which need the functions and variables
+
+# ---- Your cluster ----
+
+# The second column is the name of the Node. ssh and the other machines must know the machine by that name, too.
+# admin is the machine that this script runs on.
+MACHINES='
+{{machines}}
+'
+SSH_OPTIONS='-o BatchMode=yes -o ConnectTimeout=3 -o ServerAliveInterval=2'
+OUT=${OUT:-$PWD/ksim-observed}
+
+# Without a way to switch the power, "off" drops all packets but those of ssh, and "on" resets the machine by sysrq.
+# If you have a way, use it here: ipmitool chassis power off|on, virsh destroy|start, or the command of your cloud.
+power_off() { on_host "$1" power isolate_host; }
+power_on() { on_host "$1" power 'reset_host </dev/null >/dev/null 2>&1 &'; }
+
+# ---- The scenario ----
+
+{{scenario}}
+
+# ---- Faults ----
+
+log() { echo "${EPOCHREALTIME/,/.} $*" >>"$OUT/probes.log"; }
+
+fail() {
+  echo "$0: $*" >&2
+  kill -TERM "$MAIN" # this may be a subshell
+  exit 1
+}
+
+seconds() { # of a duration as 1m30s
+  awk -v d="$1" -v times="${2:-1}" 'BEGIN {
+    unit["h"] = 3600; unit["m"] = 60; unit["s"] = unit[""] = 1; unit["ms"] = 1e-3; unit["us"] = 1e-6; unit["d"] = 86400
+    if (sub(/^-/, "", d)) times = -times
+    for (; match(d, /^[0-9.]+[a-z]*/); d = substr(d, RLENGTH + 1)) {
+      u = substr(d, 1, RLENGTH); n = u + 0; sub(/^[0-9.]+/, "", u); sum += n * unit[u]
+    }
+    printf((times > 1 ? "%.0f\n" : "%.3f\n"), sum * times)
+  }'
+}
+
+hosts() { awk -v k="$1" "NF && !/^#/ && ($2) {print \$2}" <<<"$MACHINES"; } # KEY CONDITION
+host() { hosts "$1" "\$1 == k" | grep . || hosts "$1" "\$2 == k" | grep .; }
+
+renamed() { # replaces the scenario's names of machines by the real ones
+  sed -E "$(awk 'NF && !/^#/ && $1 != $2 && $1 != "admin" {
+    print "s/(^|[^-.[:alnum:]])" $1 "($|[^-.[:alnum:]])/\\1@" NR "@\\2/g"; later = later "s/@" NR "@/" $2 "/g\n"
+  } END {print later}' <<<"$MACHINES")"
+}
+
+remote() { # HOST COMMAND...
+  # shellcheck disable=SC2086
+  command ssh $SSH_OPTIONS -o ControlMaster=auto -o ControlPersist=15m -o "ControlPath=$STATE/%C" "$@"
+}
+
+on_host() { # HOST TAG COMMAND...
+  touch "$STATE/touched/$1"
+  remote "$1" sudo bash -s <<<"$(declare -f {{host functions}}); TAG=$2; ${*:3}"
+}
+
+# In the steps, these three understand the scenario's names and durations.
+ssh() {
+  local to
+  to=$(host "$1") || fail "ssh $1: the first word must be a machine of MACHINES"
+  remote "$to" "sudo -H bash -c $(printf %q "cd; $(renamed <<<"${*:2}")")"
+}
+kubectl() {
+  local word words=()
+  for word; do words+=("$(renamed <<<"$word")"); done
+  command kubectl "${words[@]}"
+}
+sleep() { command sleep "$(seconds "$1")" &>/dev/null & wait $!; } # in the background, so that signals are handled
+
+named() { # the hosts that a target names now
+  local h id leads=0
+  case $1 in
+  zone/*) hosts "${1#*/}" "\$3 == k" ;;
+  role/*) hosts "${1#*/}" "index(\",\" \$4 \",\", \",\" k \",\")" ;;
+  etcd/*)
+    if [ "$1" = etcd/leader ]; then leads=1; fi
+    for h in $(named role/etcd); do
+      if [ ! -e "$STATE/off/$h" ] && on_host "$h" - etcd_leads $leads; then echo "$h"; fi
+    done
+    ;;
+  holder/*)
+    id=$(command kubectl -n kube-system get lease "${1#*/}" -o 'jsonpath={.spec.holderIdentity}') &&
+      hosts "${id%%_*}" "\$2 == k"
+    ;;
+  *) host "$1" ;;
+  esac
+}
+
+resolve() { # VERB TARGET,...; a fault of etcd/leader ends on the machine that it has hit, not on the new leader
+  local target hit
+  for target in ${2//,/ }; do
+    hit=$STATE/hit-${target//\//-}
+    case $1:$target in
+    start:etcd/* | start:holder/* | heal:etcd/* | heal:holder/*)
+      if [ -s "$hit" ]; then cat "$hit" && rm "$hit" && continue; fi
+      ;;
+    kill:* | pause:* | reboot:*) hit=/dev/null ;;
+    esac
+    named "$target" | tee -a "$hit" | grep . || fail "$target names no machine of MACHINES now"
+  done
+}
+
+on_link() { # FUNCTION FROM TO out|both [ARGUMENT]; this machine is never changed
+  if [ "$2" = "$(host admin)" ]; then
+    on_host "$3" "fault-$2" "$1" "$2" "${4/out/in}" "${5-}"
+  else
+    on_host "$2" "fault-$3" "$1" "$3" "$4" "${5-}"
+  fi
+}
+
+boot_id() { remote "$1" cat /proc/sys/kernel/random/boot_id </dev/null 2>/dev/null; }
+
+await_boot() { # N HOST OLD-BOOT-ID
+  local id
+  until id=$(boot_id "$2") && [ "$id" != "$3" ]; do command sleep 1; done
+  log fault "$1" "$2" "# has booted"
+}
+
+inject() { # HOST PROGRAM; the other variables are those of fault
+  local other
+  case $verb in
+  crash) if [ ! -e "$STATE/off/$1" ]; then cp "$STATE/boot/$1" "$STATE/off/$1" && power_off "$1"; fi ;;
+  start) power_on "$1" && background await_boot "$n" "$1" "$(cat "$STATE/off/$1")" && rm "$STATE/off/$1" ;;
+  reboot) on_host "$1" - '{ sleep 1; systemctl reboot; } </dev/null >/dev/null 2>&1 &' ;;
+  kill) on_host "$1" - "$2" ;;
+  pause) on_host "$1" pause pause_program "$2" "$(seconds "$length")" ;;
+  isolate) on_host "$1" fault isolate_host ;;
+  partition) for other in $others; do on_link "$cut" "$1" "$other" "$ways" || return; done ;;
+  drop-link) on_link drop_link "$1" "$others" both "$(awk -v s="$length" 'BEGIN {print s ~ /%/ ? s / 100 : s}')" ;;
+  slow-link)
+    for other in "$1" "$others"; do [ "$other" != "$(host admin)" ] || return; done
+    on_host "$1" "fault-$others" delay_link "$others" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)" &&
+      on_host "$others" "fault-$1" delay_link "$1" "$(seconds "$length" 1000000)" "$(seconds "$jitter" 1000000)"
+    ;;
+  slow-disk) on_host "$1" fault slow_disk "$(seconds "$length" 1000000)" ;;
+  full-disk) on_host "$1" fault fill_disk ;;
+  skew-clock) on_host "$1" fault skew_clock "$(seconds "$length")" ;;
+  heal)
+    for other in $(working); do
+      on_host "$other" - undo "$([ "$1" = "$other" ] || [ "$1" = all ] && echo "'fault*'" || echo "fault-$1")" || return
+    done
+    ;;
+  *) return 1 ;;
+  esac
+}
+
+working() { comm -23 <(ls "$STATE/touched") <(ls "$STATE/off"); } # the machines that were changed, and are on
+
+fault() { # as in ksim help faults
+  local text="fault $*" verb=$1 words=() length='' jitter=0 ways=both cut=drop_link namespace=default others=''
+  local n word h program victims=() programs=() jobs=() i
+  while shift && [ $# -gt 0 ]; do
+    case $1 in
+    --*=*) set -- - "${1%%=*}" "${1#*=}" "${@:2}" ;;
+    --for) length=$2 && shift ;;
+    --jitter) jitter=$2 && shift ;;
+    -n | --namespace) namespace=$2 && shift ;;
+    --one-way) ways=out ;;
+    --reject) cut=reject_link ;;
+    *) words+=("$1") ;;
+    esac
+  done
+  case $verb in slow-* | drop-link | skew-clock) length=${words[-1]} && unset 'words[-1]' ;; esac
+  case $verb in partition | *-link) others=$(resolve "$verb" "${words[1]}") && unset 'words[1]' || exit ;; esac
+  # shellcheck disable=SC2001
+  for word in $(if [ -z "$others" ]; then sed 's/,/ /g' <<<"${words[*]}"; else echo "${words[0]}"; fi); do
+    program=${word%@*}
+    if [ "$verb" = kill ]; then program="signal KILL $program"; fi
+    if [[ $word == pod/* ]]; then
+      program="kill_pod $namespace ${word#*/}"
+      word=$(command kubectl -n "$namespace" get "$word" -o 'jsonpath={.spec.nodeName}') || fail "$text: no such pod"
+    fi
+    word=$(resolve "$verb" "${word#*@}") || exit
+    for h in $word; do
+      if [ "$verb" = crash ] && [ ! -e "$STATE/off/$h" ]; then boot_id "$h" >"$STATE/boot/$h"; fi
+      if [ "$verb" != start ] || [ -e "$STATE/off/$h" ]; then victims+=("$h") programs+=("$program"); fi
+    done
+  done
+  echo >>"$STATE/faults" && n=$(wc -l <"$STATE/faults")
+  echo "$(date +%T) $text: ${victims[*]}" >&2
+  if [ "$verb" != start ] || [ ${#victims[@]} = 0 ]; then log fault "$n" "${victims[@]}" "# $text"; fi
+  if [ "$verb" = heal ] && [ ${#victims[@]} = 0 ]; then victims=(all); fi
+  for i in "${!victims[@]}"; do # all at the same moment
+    inject "${victims[i]}" "${programs[i]}" &
+    jobs+=($!)
+  done
+  for i in "${!jobs[@]}"; do wait "${jobs[i]}" || fail "$text has failed on ${victims[i]}"; done
+}
+
+# ---- Probes ----
+
+ask_read() { timeout "$1" kubectl get --raw /api/v1/namespaces/default; }
+ask_write() {
+  timeout "$1" kubectl replace --raw /api/v1/namespaces/default/configmaps/ksim-probe -f - \
+    <<<"{\"metadata\": {\"name\": \"ksim-probe\"}, \"data\": {\"probe\": \"$EPOCHREALTIME\"}}"
+}
+ask_schedule() {
+  local pod=ksim-probe-$BASHPID status
+  timeout "$1" bash -c "command kubectl run $pod -l ksim=probe --image registry.k8s.io/pause:3.10 &&
+    command kubectl wait pod/$pod --for condition=PodScheduled --timeout $1s"
+  status=$?
+  timeout "$1" kubectl delete pod "$pod" --wait=false &
+  return $status
+}
+ask_repair() {
+  timeout "$1" bash -c 'command kubectl delete pods -l app=ksim-probe --force &&
+    until command kubectl wait pods -l app=ksim-probe --for condition=Ready --timeout 1s; do command sleep 0.2; done'
+}
+ask_url() { [[ $(curl -s -o /dev/null -m "$1" -w '%{http_code}' "$2") == [1-4]?? ]]; }
+
+service_url() { # NAMESPACE NAME [PORT]
+  local port='[0]'
+  if [[ ${3-} == *[a-z]* ]]; then port="[?(@.name==\"$3\")]"; elif [ -n "${3-}" ]; then port="[?(@.port==$3)]"; fi
+  command kubectl -n "$1" get service "$2" -o "jsonpath=http://{.spec.clusterIP}:{.spec.ports$port.port}/"
+}
+
+probe_loop() { # NAME EVERY COMMAND...; it ends when nobody reads its output
+  while echo; do
+    (
+      sent=${EPOCHREALTIME/,/.} outcome=ok
+      "${@:3}" >/dev/null 2>&1 || outcome=failed
+      took=$((${EPOCHREALTIME/[,.]/} - ${sent/./}))
+      printf '%s probe %s %s %d.%06d\n' "$sent" "$1" $outcome $((took / 1000000)) $((took % 1000000))
+    ) &
+    command sleep "$2"
+  done
+}
+
+probe_from() { # MACHINE NAME EVERY COMMAND...
+  while :; do
+    if [ "$1" = admin ]; then
+      probe_loop "${@:2}"
+    else
+      remote "$(host "$1")" bash -s <<<"$(declare -f probe_loop ask_{read,write,schedule,repair,url})
+        probe_loop $(printf '%q ' "${@:2}")"
+    fi 2>/dev/null | grep --line-buffered . >>"$OUT/probes.log"
+    command sleep 1
+  done
+}
+
+probe() { # MACHINE NAME EVERY COMMAND...
+  local _
+  case $4 in
+  ask_write) command kubectl -n default create configmap ksim-probe ;;
+  ask_repair) command kubectl create deployment ksim-probe --image registry.k8s.io/pause:3.10 ;;
+  esac >/dev/null
+  touch "$STATE/probed"
+  background probe_from "$@"
+  for _ in {1..30}; do
+    if grep -q " probe $2 ok " "$OUT/probes.log"; then return; fi
+    command sleep 1
+  done
+  fail "the probe $2 gets no answer although nothing is broken yet; try this on $1: ${*:4}"
+}
+
+# ---- Running it ----
+
+background() { # in a process group of its own, which finish ends
+  set -m
+  "$@" </dev/null &
+  echo $! >>"$STATE/jobs" && disown $!
+  set +m
+}
+
+watch_events() {
+  while :; do
+    command kubectl get events -A -o json --watch >>"$OUT/events.json" 2>/dev/null
+    command sleep 1
+  done
+}
+
+at() { # waits until so many seconds after the start
+  sleep "$(awk "BEGIN {t = $START + $1 - ${EPOCHREALTIME/,/.}; printf(\"%.3f\", (t > 0 ? t : 0))}")"
+}
+
+step() { # N NAME EXPECTED-STATUS
+  echo "$(date +%T) step $1: $2" >&2
+  log step "$1" "# $2"
+  "step_$1"
+  set -- "$1" "$?" "$3"
+  if [ "$3" != any ] && [ "$2" != "$3" ]; then echo "step $1 ended with status $2, not $3 as in ksim" >&2; fi
+}
+
+finish() {
+  local h job
+  trap '' INT TERM HUP
+  while read -r job; do kill -- "-$job" 2>/dev/null; done <"$STATE/jobs"
+  for h in $(working); do on_host "$h" - undo "'*'" || echo "UNDO BY HAND on $h: run the files in /run/ksim" >&2; done
+  for h in "$STATE"/off/*; do
+    if [ -e "$h" ]; then power_on "${h##*/}" || echo "SWITCH ON BY HAND: ${h##*/}" >&2; fi
+  done
+  timeout 20 kubectl get events -A -o json >"$STATE/last" && cat "$STATE/last" >>"$OUT/events.json"
+  if [ -e "$STATE/probed" ]; then
+    timeout 20 kubectl -n default delete configmap ksim-probe --ignore-not-found
+    timeout 20 kubectl delete deployment ksim-probe --ignore-not-found
+    timeout 20 kubectl delete pods -l ksim=probe --wait=false
+  fi >&2
+  rm -r "$STATE"
+  echo "Now compare: ksim verify $0 -f $OUT/events.json $OUT/probes.log" >&2
+}
+
+confirm() {
+  local context answer
+  context=$(command kubectl config current-context) && command kubectl get nodes || exit 2
+  printf '%s\nThis will do the following to the cluster "%s" and to the machines above:\n\n' "$MACHINES" "$context"
+  plan
+  read -r -p $'\nType the name of the cluster to go on: ' answer
+  if [ "$answer" != "$context" ]; then echo "Nothing was done." >&2 && exit 2; fi
+}
+
+main() {
+  local h
+  if [ -z "${EPOCHREALTIME-}" ]; then echo "$0 needs bash 5" >&2 && exit 2; fi
+  case ${1:-run} in
+  setup) workloads | renamed | command kubectl apply -f - && exit || exit 1 ;;
+  run | observe) if [ -e "$OUT" ]; then echo "$OUT exists; remove it, or set OUT" >&2 && exit 2; fi ;;
+  *) echo "usage: $0 setup|run|observe" >&2 && exit 2 ;;
+  esac
+  if [ "${1:-run}" = run ]; then confirm; fi
+  MAIN=$$ STATE=$(mktemp -d /tmp/ksim.XXXXXX) && mkdir -p "$OUT" "$STATE"/{touched,off,boot} || exit 2
+  OUT=$(realpath "$OUT") && cd "$OUT" && touch "$STATE/jobs" || exit 2
+  trap finish EXIT
+  trap 'exit 1' INT TERM HUP
+  awk -v now="${EPOCHREALTIME/,/.}" 'NF && !/^#/ {print now, "machine", $1, $2}' <<<"$MACHINES" >probes.log
+  background watch_events
+  probes
+  if [ "${1:-run}" = observe ]; then
+    read -r -p 'Collecting. Start the chaos tool in a minute, and press Enter when it has ended. ' _
+    return
+  fi
+  for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done
+  START=${EPOCHREALTIME/,/.}
+  steps
+}
+
+main "$@"

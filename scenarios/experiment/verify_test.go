@@ -1,0 +1,147 @@
+package experiment
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const byHand = `timeline: 1
+settings: {node-monitor-grace-period: 50s}
+machines: [worker-1, worker-2]
+workloads: [default/agent]
+steps:
+  - id: fault 1
+    expect:
+      - {id: lost, event: NodeNotReady, of: node/worker-1, in: 47s, tolerance: 8s}
+      - {id: evicted, event: TaintManagerEviction, of: workload/default/web, after: lost, in: 5m, tolerance: 1s}
+      - {event: Scheduled, of: workload/default/web, after: evicted, in: 0s, tolerance: 1s, optional: true}
+      - {probe: web, figure: longestOutage, is: 3s, tolerance: 1s}
+never: [{event: TaintManagerEviction}, {event: NodeNotReady}]
+`
+
+var nine = time.Date(2026, 3, 14, 9, 0, 0, 0, time.UTC)
+
+func stamp(second int) string {
+	return nine.Add(time.Duration(second) * time.Second).Format(time.RFC3339)
+}
+
+// event writes an Event of core/v1 about kind/name.
+func event(second int, reason, about string) string {
+	kind, name, _ := strings.Cut(about, "/")
+	return fmt.Sprintf(`{"kind": "Event", "metadata": {"name": "%s.%d", "namespace": "default"}, "reason": %q,
+"eventTime": null, "involvedObject": {"kind": %q, "name": %q}, "firstTimestamp": %q, "lastTimestamp": %[6]q}`,
+		name, second, reason, kind, name, stamp(second))
+}
+
+func verified(t *testing.T, timeline string, hints Hints, files ...string) *Report {
+	expected, err := ReadTimeline("x.yaml", []byte(timeline))
+	require.NoError(t, err)
+	seen := NewObservation()
+	for _, file := range files {
+		require.NoError(t, seen.Read("file", []byte(file)))
+	}
+	report, err := Verify(expected, seen, hints)
+	require.NoError(t, err)
+	return report
+}
+
+func verdicts(r *Report) string {
+	var all []string
+	for _, row := range r.Entries {
+		all = append(all, strings.NewReplacer(AsExpected, "ok", NotChecked, "-").Replace(row.Verdict))
+	}
+	return r.Verdict + ": " + strings.Join(all, ", ")
+}
+
+func TestVerdicts(t *testing.T) {
+	log := stamp(0) + " fault 1\n"
+	answers := func(seconds ...int) (text string) {
+		for _, second := range seconds {
+			text += stamp(second) + " probe web ok 0.01\n"
+		}
+		return log + text
+	}
+	node := func(second int, name string) string { return event(second, notReady, "Node/"+name) }
+	gone := func(second int, pod string) string { return event(second, eviction, "Pod/"+pod) }
+	const web = "web-dd66dcbb7-xbsgn"
+	lost, evicted := node(50, "worker-1"), gone(350, web)
+	applied := event(-1, "Applied", "PhysicalMachineChaos/ksim-fault-1-in-1s-1-x7k2p")
+	for name, c := range map[string]struct{ events, log, want string }{ // any order
+		"as expected":      {lost + evicted, answers(1, 4, 5), "pass: ok, ok, absent, ok, ok, ok"},
+		"a long outage":    {lost + evicted, answers(1, 7), "fail: ok, ok, absent, too high, ok, ok"},
+		"without a log":    {lost + evicted, "", "pass: -, ok, absent, -, ok, ok"},
+		"nothing happens":  {`{"kind": "List", "items": []}`, "", "fail: missing, missing, absent, -, ok, ok"},
+		"a shorter grace":  {node(36, "worker-1") + gone(336, web), log, "fail: early, ok, absent, -, ok, ok"},
+		"a late eviction":  {lost + gone(352, web), "", "fail: -, late, absent, -, ok, ok"},
+		"another node":     {node(50, "worker-2") + evicted, log, "fail: missing, -, absent, -, ok, happened"},
+		"a real name":      {node(50, "ip-10-0-0-7") + evicted, log, "pass: ok, ok, absent, -, ok, ok"},
+		"a daemon evicted": {lost + evicted + gone(350, "agent-vxb2f"), log, "fail: ok, ok, absent, -, happened, ok"},
+		"other workloads":  {lost + evicted + gone(350, "web-api-vxb2f"), log, "pass: ok, ok, absent, -, ok, ok"},
+		"an older failure": {node(-900, "worker-1") + lost + evicted, "", "pass: -, ok, absent, -, ok, ok"},
+		"Chaos Mesh":       {applied + lost + evicted, "", "pass: ok, ok, absent, -, ok, ok"},
+	} {
+		files := []string{c.events}
+		if c.log != "" {
+			files = append(files, c.log)
+		}
+		assert.Equal(t, c.want, verdicts(verified(t, byHand, Hints{}, files...)), name)
+	}
+	assert.Equal(t, "pass: ok, -, absent, -, ok, ok",
+		verdicts(verified(t, byHand, Hints{Start: nine, Until: new(2 * time.Minute)}, lost)))
+	assert.Contains(t, verified(t, byHand, Hints{}, log, node(36, "worker-1")).Entries[0].Reason,
+		"node-monitor-grace-period is between 31.0s and 47.0s, not 50s")
+}
+
+func TestEveryFormOfEventsIsRead(t *testing.T) {
+	lost := event(50, "NodeNotReady", "Node/worker-1")
+	for _, text := range []string{
+		lost, "[" + lost + "]", `{"kind": "List", "items": [` + lost + "]}",
+		`{"type": "ADDED", "object": ` + lost + "}\n" + lost,
+		"---\nkind: Event\nreason: NodeNotReady\ninvolvedObject: {kind: Node, name: worker-1}\nlastTimestamp: " +
+			stamp(50) + "\n---\n",
+		`{"apiVersion": "events.k8s.io/v1", "reason": "NodeNotReady", "regarding": {"kind": "Node", "name": "worker-1"},
+		  "deprecatedFirstTimestamp": "` + stamp(-500) + `", "deprecatedLastTimestamp": "` + stamp(50) + `",
+		  "deprecatedCount": 2}`,
+		`{"reason": "NodeNotReady", "regarding": {"kind": "Node", "name": "worker-1"},
+		  "eventTime": "2026-03-14T08:00:00.000001Z",
+		  "series": {"count": 2, "lastObservedTime": "2026-03-14T09:00:50.000000Z"}}`,
+	} {
+		assert.Equal(t, seconds(new(50*time.Second)), verified(t, byHand, Hints{Start: nine}, text).Entries[0].Observed, text)
+	}
+	// The second of three equal events has left no time, so the third says nothing about the first after the step.
+	merged := `{"reason": "NodeNotReady", "involvedObject": {"kind": "Node", "name": "worker-1"}, "count": 3,
+	  "firstTimestamp": "` + stamp(-500) + `", "lastTimestamp": "` + stamp(200) + `"}`
+	assert.Equal(t, NotChecked, verified(t, byHand, Hints{Start: nine}, merged).Entries[0].Verdict)
+}
+
+func TestMistakesAreToldWithTheirPlace(t *testing.T) {
+	for _, c := range []struct{ from, to, said string }{
+		{"event: NodeNotReady, of", "event: NodeNotRedy, of", `x.sh:10:29: event: unknown event "NodeNotRedy"`},
+		{"after: lost", "after: gone", `x.sh:11:87: after: no other event has the id "gone"`},
+		{", tolerance: 8s", "", "x.sh:10:11: a time and its tolerance belong together"},
+		{"of: node/worker-1", "of: worker-1", `of: "worker-1", want node/NAME`},
+		{"optional:", "maybe:", "x.sh:12:"},
+	} {
+		var text strings.Builder
+		for line := range strings.Lines(strings.Replace(byHand, c.from, c.to, 1)) {
+			text.WriteString("# " + line)
+		}
+		_, err := ReadTimeline("x.sh", []byte("#!/bin/bash\n"+timelineBegins+"\n"+text.String()+timelineEnds+"\necho\n"))
+		assert.ErrorContains(t, err, c.said)
+	}
+	for text, said := range map[string]string{ // any order
+		"":                                   "it is empty",
+		"LAST SEEN  TYPE  REASON\n":          "it is text",
+		`{"items": [{"kind": "Pod"}]}`:       "item 1: this Pod is not an Event",
+		"1773478920 probe web fine 0.1\n":    "file:1:",
+		"1773478920 step 1\nnoon step 2\n":   `file:2: "noon" is not a time`,
+		event(1, "Killing", "Pod/a") + `{"k`: "document 2",
+	} {
+		assert.ErrorContains(t, NewObservation().Read("file", []byte(text)), said)
+	}
+}
