@@ -98,7 +98,8 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 		command("play [scenario]", &playOptions{Size: screenSize}), command("why <scenario> <object>", &whyOptions{}),
 		command("compare <scenario> <scenario>", &studies.Compare{}), topology,
 		command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
-		command("merge <file>...", &mergeOptions{}))
+		command("merge <file>...", &mergeOptions{}), command("lose [target]...", &studies.Lose{Run: studies.Run{Runs: 1}}),
+		command("verify <expected> [file]...", &studies.Verify{}))
 	in("write", command("new <name>", &newOptions{}), command("show <scenario>", cli.Func(show)),
 		command("lint <scenario>...", &lintOptions{}), command("check <scenario>...", &studies.Check{Seeds: 5}),
 		command("shrink <scenario>", &studies.Shrink{}), command("schema", cli.Func(schema)),
@@ -269,6 +270,6 @@ func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
 func long(c *cobra.Command) bool {
 	given := func(flag string) bool { return c.Flags().Changed(flag) }
 	is := func(name string) bool { return slices.Contains(strings.Fields(c.CommandPath()), name) }
-	return slices.ContainsFunc([]string{"runs", "seeds", "budget"}, given) ||
+	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment"}, given) ||
 		slices.ContainsFunc([]string{"sweep", "merge", "shrink", "topology", "whatif"}, is)
 }

@@ -40,6 +40,7 @@ type Run struct {
 	cli.Request
 	Runs          int
 	Output, Color cli.Choice
+	Experiment    cli.Choice
 	Until         *time.Duration // nil: the end
 	HTML, JUnit   cli.File
 	Verbose       bool
@@ -59,6 +60,10 @@ func (o *Run) Do(s *cli.Streams, words []string) {
 	cli.Refuse(ptr.Deref(o.Until, 1) == 0, "--until: 0, want a time from 1ms on")
 	work := cli.NewWork(s)
 	loaded := o.LoadPart(words...)
+	if o.Experiment != "" {
+		o.experiment(s, work, loaded)
+		return
+	}
 	o.HTML.Check(loaded)
 	o.JUnit.Check(loaded)
 	cli.Refuse(o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path),
