@@ -98,6 +98,8 @@ func (w *writer) check(r *Recording) {
 			w.refuse(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
 		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.Admin):
 			w.refuse(c.step, "fault slow-link would have to change the network of your workstation")
+		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
+			w.refuse(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
 		case f.Verb == "slow-disk":
 			add(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
 		case f.Verb == "reboot":

@@ -162,6 +162,7 @@ func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 	for _, c := range []struct{ format, step, said string }{
 		{Shell, `{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
 		{Shell, `{run: fault pause worker-1 --for 1s}`, "fault pause of a whole machine"},
+		{Shell, `{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
 		{Shell, `{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
 		{Shell, `{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 		{ChaosMesh, `{run: kubectl cordon worker-1}`, "this has kubectl"},
