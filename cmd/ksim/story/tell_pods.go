@@ -246,7 +246,7 @@ func percentiles(t *scenarios.TrafficResult) []percentile {
 
 // Took says how long the successful requests of a probe took: p50 4.2 ms, p90 6 ms, p99 31 ms, max 1.2 s.
 func Took(t *scenarios.TrafficResult) string {
-	if t.OK == 0 {
+	if t.Max == 0 {
 		return ""
 	}
 	var said []string
