@@ -157,9 +157,8 @@ var nextClaims = slices.Concat([]claim{
 		component := componentOf(words[0]) // it works until it has ended
 		return !slices.Contains(s.leaders[component], name) || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
 	}},
-	{`ends?, and systemd (?:starts? (?:it|them) again|gives (?:it|them) up)`, func(s *state, name string, _ []string) bool {
-		return !s.running(strings.TrimPrefix(name, "the "))
-	}},
+	{`ends?, and systemd (?:starts? (?:it|them) again|gives (?:it|them) up)`,
+		func(s *state, name string, _ []string) bool { return !s.running(strings.TrimPrefix(name, "the ")) }},
 	{`ends?`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
 	{`gets? (?:its volume|their volumes)|makes? room for a pod of higher priority`,
 		func(s *state, name string, _ []string) bool { return len(s.named(name)) > 0 }},
