@@ -56,23 +56,30 @@ func (e *endpointReconciler) round(p *sim.Proc) {
 		return
 	}
 	e.busy = true
-	if e.ensureService(p) == nil && e.refresh(p) == nil {
+	if e.ensureService(p) == nil && e.server.refresh(p, masterLeases+e.server.options.advertiseAddress) == nil {
 		_ = e.reconcile(p) // the next round tries again
 	}
 	e.busy = false
 	e.free.Broadcast()
 }
 
-// refresh puts the server's key anew, with a lease of its own.
-func (e *endpointReconciler) refresh(p *sim.Proc) error {
-	s := e.server
+// keepPeerLease renews the key by which other API servers find this one (reconcilers/peer_endpoint_lease.go).
+func (s *Server) keepPeerLease(p *sim.Proc) {
+	for s.release.Minor >= peersSince && !s.terminating {
+		_ = s.refresh(p, peerLeases+s.machineName) // the next round tries again
+		p.Sleep(endpointInterval)
+	}
+}
+
+// refresh puts a key with the server's address anew, with a lease of its own.
+func (s *Server) refresh(p *sim.Proc, key string) error {
 	ip, within := s.options.advertiseAddress, s.options.requestTimeout
 	lease, err := s.etcd.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(endpointTTL / time.Second)}, within)
 	if err != nil {
 		return err
 	}
 	_, err = s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{Put: &raft.PutRequest{
-		Key: []byte(masterLeases + ip), Value: []byte(ip), Lease: lease.ID}}}}, within)
+		Key: []byte(key), Value: []byte(ip), Lease: lease.ID}}}}, within)
 	return err
 }
 

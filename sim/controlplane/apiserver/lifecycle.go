@@ -69,6 +69,7 @@ func (s *Server) run(p *sim.Proc) {
 	s.scope.Go("kubernetes service", s.endpoints.run)
 	s.scope.Go("system namespaces", s.keepNamespaces)
 	s.scope.Go("identity", s.keepIdentity)
+	s.scope.Go("peer lease", s.keepPeerLease)
 }
 
 const hookRepair = "start-service-ip-repair-controllers"
