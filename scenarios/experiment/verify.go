@@ -90,8 +90,14 @@ func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(c.Entries, func(r Row) bool { return r.Verdict != NotChecked }) {
+	empty := len(o.events) == 0 // so it proves nothing that a forbidden or an optional event is absent
+	checked := func(r Row) bool { return r.Verdict != NotChecked && (!empty || r.Step != "" && r.Verdict != absent) }
+	if !slices.ContainsFunc(c.Entries, checked) {
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
+	}
+	if empty && o.hasEvents {
+		c.Notes = append(c.Notes, "The files have none of the events that a timeline can name. Check that they were "+
+			"collected from all namespaces, and within an hour: the API server deletes older events.")
 	}
 	return &c.Report, nil
 }

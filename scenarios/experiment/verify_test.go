@@ -97,6 +97,15 @@ func TestVerdicts(t *testing.T) {
 		"node-monitor-grace-period is between 31.0s and 47.0s, not 50s")
 }
 
+func TestAnEmptyListOfEventsProvesNothing(t *testing.T) {
+	expected, err := ReadTimeline("x.yaml", []byte(byHand))
+	require.NoError(t, err)
+	seen := NewObservation()
+	require.NoError(t, seen.Read("file", []byte(`{"kind": "List", "items": []}`)))
+	_, err = Verify(expected, seen, Hints{Start: nine, Until: new(time.Second)})
+	assert.ErrorContains(t, err, "nothing can be checked")
+}
+
 func TestEveryFormOfEventsIsRead(t *testing.T) {
 	lost := event(50, "NodeNotReady", "Node/worker-1")
 	for _, text := range []string{
