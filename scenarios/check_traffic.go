@@ -97,6 +97,10 @@ func (c *checker) checkTraffic() {
 		case c.Place(&t.API) == nil:
 			c.wrong(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
 		}
+		if t.API != "" && t.API != "read" && t.API != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
+			c.wrong(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
+				"and dashes", t.Name)
+		}
 		if t.Every != nil && *t.Every < time.Millisecond {
 			c.wrong(t.Every, "every: %s, want 1ms or more", Duration(*t.Every))
 		}
