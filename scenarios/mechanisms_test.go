@@ -40,6 +40,7 @@ const (
 
 var missed = []missing{
 	{"eviction", midway, "node-failure", "replaced on another worker"},
+	{"admin.conf needs a binding", midway, "kube-vip-init", "nobody has the address"},
 	{"node monitor", midway, "back-in-time", "NotReady 50 s after"},
 	{"replacement", midway, "no-room", "two new pods are created"},
 	{"disruption budget", midway, "drain-pdb-deadlock", "the other one is not evicted"},

@@ -225,6 +225,11 @@ func (c *Cluster) finishCluster(admin *host) {
 		requests = append(requests, bootstrap...)
 	}
 	c.atFirstBoot(admin, func(i *installer) {
+		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP { // it gets no Lease before there is a binding
+			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })
+			i.until("https://"+c.hosts[0].Name+":6443", requests[first])
+			requests = slices.Delete(requests, first, first+1)
+		}
 		for _, r := range requests {
 			i.until("https://"+c.spec.Endpoint(), r)
 		}

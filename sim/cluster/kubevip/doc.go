@@ -3,7 +3,7 @@
 //
 // Models kube-vip v1.2 in ARP mode (pkg/manager/manager.go, pkg/cluster/clusterLeaderElection.go, pkg/arp,
 // pkg/loadbalancer/ipvs.go). Leaves out: BGP, WireGuard and routing tables, addresses for Services, the election in
-// etcd, flags instead of variables, other versions, and that admin.conf has no rights during kubeadm init since v1.29.
+// etcd, flags instead of variables, and other versions.
 //
 // What always holds: an instance asks only the API server of its own node. So no node has the address while etcd has no
 // majority.

@@ -48,6 +48,19 @@ func subjectOf(r *api.Request) (who subject, ok bool) {
 	return subject{r.User, append(slices.Clone(r.Groups), authenticatedGroup)}, true
 }
 
+// adminUnbound reports whether kube-vip uses admin.conf before kubeadm init has created its bindings. Since v1.29 that
+// file has no rights until then (cmd/kubeadm/app/phases/kubeconfig EnsureAdminClusterRoleBinding). ksim holds only
+// kube-vip to that.
+func (s *Server) adminUnbound(r *api.Request) bool {
+	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || s.release.Minor < 29 || r.Resource == nil ||
+		s.kernel.Broken("admin.conf needs a binding") {
+		return false
+	}
+	return !slices.ContainsFunc(s.cached(api.ClusterRoleBindings), func(binding api.Object) bool {
+		return strings.HasPrefix(binding.GetName(), "kubeadm:")
+	})
+}
+
 // impersonated adds the groups that go without saying (apiserver pkg/endpoints/filters/impersonation.go, v0.36).
 func impersonated(as *api.Impersonation) subject {
 	who := subject{as.User, slices.Clone(as.Groups)}

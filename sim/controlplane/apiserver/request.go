@@ -88,6 +88,10 @@ func (s *Server) handle(call *hardware.Call) {
 
 // admit works on a request whose user is known, if that user may do what it asks.
 func (s *Server) admit(call *hardware.Call, r *api.Request) {
+	if s.roles && s.adminUnbound(r) {
+		refuse(call, r, actionOf(r).refusal(r.User, nil))
+		return
+	}
 	if who, held := subjectOf(r); held && s.roles {
 		s.scope.Begin("authorize", func(p *sim.Proc) {
 			a := actionOf(r)

@@ -248,11 +248,6 @@ func (i *initialization) wait() error {
 	if i.dry {
 		return i.showFiles()
 	}
-	if vip, _ := i.Env.Machine.Disk().ReadFile(dir + "/kube-vip.yaml"); i.version.Minor >= 29 &&
-		strings.Contains(string(vip), "path: "+adminConf) {
-		i.Failf(0, "ksim: a real kube-vip would not get its Lease now, because admin.conf has no rights until kubeadm init "+
-			"is done; mount super-admin.conf instead. ksim does not model that, and continues")
-	}
 	began := i.proc.Now()
 	elapsed := func() time.Duration { return i.proc.Now().Sub(began).Round(time.Microsecond) }
 	switch {
