@@ -15,6 +15,8 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/story/layout"
+	"ksim/cmd/ksim/studies"
 	"ksim/sim/thorough"
 )
 
@@ -38,13 +40,40 @@ var (
 
 const goesOn = "the session goes on"
 
-// comparison begins the quotes that take hundreds of runs.
-const comparison = "output of ksim topology compare"
+// comparison begins the commands that take hundreds of runs. Documents quote only those that the site has.
+const comparison = "ksim topology compare"
 
 // slow matches quotes that take seconds each.
 var slow = regexp.MustCompile(`^output of ksim (?:whatif|run lose) `)
 
-var comparisons = flag.Bool("comparisons", false, "with -run Documents, play what documents quote of topology compare, too")
+var comparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
+
+const recordedRuns = "studies/recorded.jsonl.gz"
+
+// decided returns what the comparisons of the site print, by their commands. They rest on recorded runs, so the
+// recording must have every run that they need. With -comparisons, it must also be what the simulation does today.
+func decided(t *testing.T) map[string]string {
+	t.Helper()
+	from := studies.Recorded
+	if *comparisons {
+		from = nil
+	}
+	decisions, used := studies.Decisions(quiet(), from)
+	if *update {
+		require.NoError(t, os.WriteFile(recordedRuns, used, 0o644))
+	} else {
+		assert.True(t, bytes.Equal(studies.Recorded, used),
+			"%s is out of date: go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update", recordedRuns)
+	}
+	printed := map[string]string{}
+	agreeWithWhatIsPublished(t, decisions)
+	for _, d := range decisions {
+		var out strings.Builder
+		require.NoError(t, d.Text(layout.Page{Writer: &out, Width: quiet().Style("never").Width}))
+		printed[d.Command] = out.String()
+	}
+	return printed
+}
 
 // ownCluster is what documents call the file with the reader's own cluster, and realCluster the one that stands in.
 const (
@@ -54,6 +83,7 @@ const (
 
 // TestDocumentsShowWhatIsPrinted: the outputs in the README and in the guide are the output, but for the wall time.
 func TestDocumentsShowWhatIsPrinted(t *testing.T) {
+	known := decided(t)
 	for document, text := range documents(t) {
 		if !quote.MatchString(text) {
 			continue
@@ -63,13 +93,12 @@ func TestDocumentsShowWhatIsPrinted(t *testing.T) {
 			quotes := quote.FindAllStringSubmatchIndex(text, -1)
 			var from, shown []string
 			quotes = slices.DeleteFunc(quotes, func(at []int) bool {
-				return !*comparisons && strings.HasPrefix(text[at[2]:at[3]], comparison) ||
-					!thorough.All() && slow.MatchString(text[at[2]:at[3]])
+				return !thorough.All() && slow.MatchString(text[at[2]:at[3]])
 			})
 			for _, at := range quotes {
 				from, shown = append(from, text[at[2]:at[3]]), append(shown, text[at[4]:at[5]])
 			}
-			printed := printedNow(t, from, shown)
+			printed := printedNow(t, known, from, shown)
 			if !*update {
 				for i := range from {
 					assert.Equal(t, timeless(printed[i]), timeless(shown[i]), "%s: go test ./cmd/ksim -run Documents -update", from[i])
@@ -88,7 +117,7 @@ func TestDocumentsShowWhatIsPrinted(t *testing.T) {
 }
 
 // printedNow returns for each quote what ksim prints now.
-func printedNow(t *testing.T, from, shown []string) []string {
+func printedNow(t *testing.T, known map[string]string, from, shown []string) []string {
 	t.Helper()
 	var printed []string
 	for i := 0; i < len(from); i++ {
@@ -96,7 +125,7 @@ func printedNow(t *testing.T, from, shown []string) []string {
 		require.True(t, ok, "%q: want \"output of COMMAND\", or after a session \"%s\"", from[i], goesOn)
 		args := strings.Fields(strings.TrimPrefix(strings.TrimPrefix(command, "go run ./cmd/"), "ksim "))
 		if args[0] != "shell" {
-			printed = append(printed, outputOf(t, command))
+			printed = append(printed, outputOf(t, known, command))
 			continue
 		}
 		first := i
@@ -109,7 +138,7 @@ func printedNow(t *testing.T, from, shown []string) []string {
 }
 
 // outputOf runs a command, and takes from its output the lines that sed would take.
-func outputOf(t *testing.T, command string) string {
+func outputOf(t *testing.T, known map[string]string, command string) string {
 	t.Helper()
 	lines, end := part.FindStringSubmatch(command), until.FindStringSubmatch(command)
 	picked := some.FindStringSubmatch(command)
@@ -125,11 +154,15 @@ func outputOf(t *testing.T, command string) string {
 	var out bytes.Buffer
 	streams := quiet()
 	streams.Out = &out
-	command = strings.TrimPrefix(strings.TrimPrefix(command, "go run ./cmd/"), "ksim ")
-	command = strings.ReplaceAll(command, ownCluster, realCluster)
-	args, err := shell.Fields(command, nil)
-	require.NoError(t, err, command)
-	require.Equal(t, cli.ExitOK, Main(args, streams), command)
+	if strings.HasPrefix(command, comparison) {
+		require.NotEmpty(t, known[command], "%s is not among the decisions of the site", command)
+		out.WriteString(known[command])
+	} else {
+		command = strings.TrimPrefix(strings.TrimPrefix(command, "go run ./cmd/"), "ksim ")
+		args, err := shell.Fields(strings.ReplaceAll(command, ownCluster, realCluster), nil)
+		require.NoError(t, err, command)
+		require.Equal(t, cli.ExitOK, Main(args, streams), command)
+	}
 	if end != nil {
 		at := regexp.MustCompile("(?m)" + end[2]).FindStringIndex(out.String())
 		require.NotNil(t, at, "%s: no line has %q", command, end[2])

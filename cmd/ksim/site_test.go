@@ -70,6 +70,10 @@ func TestTheWholeSite(t *testing.T) {
 	assert.Contains(t, string(chapter), `<a href="../../course/node-failure/index.html"><code>ksim learn node-failure</code></a>`)
 	assert.Contains(t, string(chapter), `<a href="../../guide/03-maintenance/index.html">`)
 	assert.NotContains(t, string(chapter), "<!-- ")
+	decision, err := os.ReadFile(filepath.Join(folder, "topologies", "one-balancer-or-two", "index.html"))
+	require.NoError(t, err)
+	assert.Contains(t, string(decision), "<h1>One load balancer or two?</h1>")
+	assert.Contains(t, string(decision), "Signature")
 }
 
 // standsAlone checks that every link and every file that a page loads is there, and that nothing comes from elsewhere.

@@ -16,6 +16,7 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/studies"
 	"ksim/scenarios/outage"
 	"ksim/sim/thorough"
 )
@@ -185,4 +186,43 @@ func TestTheDocumentToSignCanBeChecked(t *testing.T) {
 	var run struct{ Traffic []struct{ P50 float64 } }
 	require.NoError(t, json.Unmarshal([]byte(runs(t, cli.ExitOK, append(args[1:], "-o", "json")...)), &run))
 	assert.InDelta(t, run.Traffic[0].P50, slow.Write.P50, 1e-6)
+}
+
+// agreeWithWhatIsPublished checks the decisions of the site against the guidance and the measurements that
+// docs/decisions.md names, and so the sentences there around the quoted output.
+func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
+	t.Helper()
+	of := map[string]*outage.Review{}
+	for _, d := range decisions {
+		of[d.Name] = d.Review
+	}
+	minutes := func(name string, i int, p outage.Promise) float64 {
+		return of[name].Topologies[i].Promises[p].MinutesPerYear.Total()
+	}
+	for _, name := range []string{"one-or-three", "one-balancer-or-two"} {
+		assert.Contains(t, of[name].Answer.Verdict, "The runs favour stacked-3-two-balancers", name)
+		assert.Greater(t, minutes(name, 0, outage.Write), 5*minutes(name, 1, outage.Write), name)
+	}
+	assert.Contains(t, of["stacked-or-external"].Answer.Verdict, "The answer is open")
+
+	// A write at a follower costs two round trips in etcd. The probe pays two to the balancer, and one behind it.
+	zones := of["distant-zones"].Topologies
+	assert.InDelta(t, 5*0.048, zones[2].Notable()[0].Write.P50-zones[0].Notable()[0].Write.P50, 0.02)
+	assert.Empty(t, zones[1].Guidance)
+	assert.NotEmpty(t, zones[2].Guidance)
+
+	// The real etcd took 285 ms for steady writes with this disk, and the real API server 210 to 480 ms.
+	disks := of["slow-disks"].Topologies
+	assert.InDelta(t, 0.35, disks[2].Notable()[0].Write.P50, 0.15)
+	assert.NotEmpty(t, disks[1].Guidance)
+	assert.Contains(t, of["slow-disks"].Answer.Verdict, "The runs favour fsync=1ms.")
+
+	usual, fast := of["fast-failover"].Topologies[0].Alarms, of["fast-failover"].Topologies[1].Alarms
+	assert.InDelta(t, 50-16, usual.Noticed-fast.Noticed, 10)
+	assert.Greater(t, fast.PerYear, 10*usual.PerYear)
+	assert.Contains(t, of["fast-failover"].Answer.Verdict, "trade-off")
+
+	// With a proxy on each node, people outside depend on one machine, and the workers do not.
+	assert.Greater(t, minutes("own-balancers", 3, outage.Write), 5*minutes("own-balancers", 0, outage.Write))
+	assert.Less(t, minutes("own-balancers", 3, outage.Heartbeat), 1.5*minutes("own-balancers", 0, outage.Heartbeat))
 }

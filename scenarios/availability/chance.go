@@ -65,6 +65,7 @@ func (e Estimate) Over(other Estimate, misses float64) (low, high float64) {
 		return ratio, ratio
 	}
 	far := math.Exp(Student(misses, joined(varA, e.Freedom, varB, other.Freedom)) * math.Sqrt(varA+varB))
+	far = min(far, 100) // chosen: so wide a range says that nothing is known; two samples can make it infinite
 	return ratio / far, ratio * far
 }
 

@@ -3,6 +3,7 @@ package outage
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -43,16 +44,40 @@ func (r *Review) answer() Answer {
 	return Answer{r.verdict(all), all}
 }
 
-// verdict names the topologies that are behind in no finding.
+// doubt is the drawback of a topology that loses many more minutes of writes on average, which may still be chance.
+const doubt = "perhaps more minutes without API writes"
+
+// drawback returns the first finding in which a topology is behind; "": there is none.
+func (r *Review) drawback(findings []Finding, t *Result) string {
+	for _, f := range findings {
+		if f.behind[t.Name] != "" {
+			return f.behind[t.Name]
+		}
+	}
+	for _, c := range r.Compared {
+		middle := math.Sqrt(c.Ratio[0] * c.Ratio[1])
+		if c.Promise == Write && c.verdict() == Open && r.Topologies[c.sides[1]] == t && middle < 1/alike {
+			return doubt
+		}
+	}
+	return ""
+}
+
+// verdict names the topologies without a drawback, and the drawbacks of the others.
 func (r *Review) verdict(findings []Finding) string {
 	var favoured, others []*Result
 	var drawbacks []string
 	for _, t := range r.Topologies {
-		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.behind[t.Name] != "" }); i >= 0 {
-			others, drawbacks = append(others, t), append(drawbacks, t.Name+" "+findings[i].behind[t.Name])
-		} else {
+		if r.drawback(findings, t) == "" {
 			favoured = append(favoured, t)
+		} else {
+			others = append(others, t)
 		}
+	}
+	for _, s := range together(others, func(t *Result) []Sentence {
+		return []Sentence{{Text: r.drawback(findings, t) + " in %s"}}
+	}) {
+		drawbacks = append(drawbacks, s.Text)
 	}
 	open := slices.ContainsFunc(r.Compared, func(c Comparison) bool { return c.Promise == Write && c.Turns != "" })
 	switch {
@@ -67,13 +92,15 @@ func (r *Review) verdict(findings []Finding) string {
 		return "The answer is open: it depends on how often one cause stops several machines at once."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
+	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], doubt):
+		return "These runs are too few to decide. A larger --budget adds more."
 	}
 	said := "The runs favour " + listed(names(favoured), "and")
 	machines := func(a, b *Result) int { return cmp.Compare(a.Machines, b.Machines) }
 	if has, least := slices.MinFunc(favoured, machines), slices.MinFunc(others, machines); has.Machines > least.Machines {
 		said += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
 	}
-	return said + "."
+	return said + ". The reason: " + strings.Join(drawbacks, "; ") + "."
 }
 
 func names(results []*Result) (all []string) {
@@ -96,7 +123,7 @@ func (r *Review) minutes(p Promise) Finding {
 			return c.Promise == p && c.Says == Fewer && c.sides[1] == i && (t.infallible || !r.Topologies[c.sides[0]].infallible)
 		}
 		if slices.ContainsFunc(r.Compared, beaten) {
-			f.behind[t.Name] = "loses more minutes of " + p.What()
+			f.behind[t.Name] = "more minutes without " + p.What()
 		}
 		if t == best {
 			continue
@@ -119,6 +146,13 @@ func (r *Review) minutes(p Promise) Finding {
 		f.Text += fmt.Sprintf(" In %s, the largest cause is %s, with %s minutes.", worst.Name, causes[0].What,
 			Digits(causes[0].Minutes))
 	}
+	if p == Write && best.Promises[Heartbeat] != nil {
+		f.Text += " This is the view of people and pipelines outside; the heartbeats show what the workers see."
+	}
+	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.Low == 0 && total(t) > 1 }
+	if slices.ContainsFunc(r.Topologies, wide) {
+		f.Text += " A range from 0 rests on too few runs: raise --budget."
+	}
 	return f
 }
 
@@ -134,9 +168,12 @@ func (r *Review) weakSpots() Finding {
 		for _, set := range alone {
 			parts = append(parts, Spoken(set[0]))
 		}
-		return []Sentence{{Text: "In %s, writes fail until the repair of " + listed(parts, "or") + "."}}
+		return []Sentence{{Text: "In %s, some or all writes fail until the repair of " + listed(parts, "or") + "."}}
 	}) {
 		said = append(said, s.Text)
+	}
+	if text := strings.Join(said, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
+		said = append(said, "Links and hanging processes count in the minutes only if you give their rates.")
 	}
 	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
 }
@@ -179,7 +216,7 @@ func (r *Review) speed() Finding {
 				len(t.Guidance) > 0 && len(o.Guidance) == 0
 		}
 		if slices.ContainsFunc(r.Topologies, better) {
-			f.behind[t.Name] = "is slower"
+			f.behind[t.Name] = "slower requests"
 		}
 		if len(t.Guidance) > 0 {
 			beyond = append(beyond, t.Name)
@@ -188,9 +225,10 @@ func (r *Review) speed() Finding {
 	f.Text = "The median write takes " + listed(each, "and") + "."
 	if len(each) > 1 && len(f.behind) == 0 {
 		median := func(a, b *Result) int { return cmp.Compare(writes(a).P50, writes(b).P50) }
-		f.Text = fmt.Sprintf("The difference hardly matters. The median write takes between %s and %s.",
-			Latency(writes(slices.MinFunc(r.Topologies, median)).P50),
-			Latency(writes(slices.MaxFunc(r.Topologies, median)).P50))
+		ends := []string{Latency(writes(slices.MinFunc(r.Topologies, median)).P50),
+			Latency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
+		f.Text = "There is no difference that matters. The median write takes " +
+			strings.Join(slices.Compact(ends), " to ") + "."
 	}
 	if beyond != nil {
 		f.Text += " Published guidance for etcd is not met by " + listed(beyond, "and") + "."
@@ -207,14 +245,18 @@ func (r *Review) alarms() Finding {
 	for _, t := range r.Topologies {
 		for _, other := range r.Topologies {
 			if t.Alarms.Noticed > other.Alarms.Noticed+sooner && other.Alarms.Noticed > 0 {
-				f.behind[t.Name], f.behind[other.Name] = "notices dead workers later", "gives up healthy workers sooner"
+				f.behind[t.Name], f.behind[other.Name] = "slower detection of dead workers", "more false alarms"
 			}
 			noisy = noisy || t.Alarms.PerYear > 2*other.Alarms.PerYear+more
 		}
 		noticed = append(noticed, Length(t.Alarms.Noticed)+" in "+t.Name)
-		wrong = append(wrong, Digits(t.Alarms.PerYear)+" times a year in "+t.Name)
+		if often := Digits(t.Alarms.PerYear); often == "0" {
+			wrong = append(wrong, "never in the runs of "+t.Name)
+		} else {
+			wrong = append(wrong, "about "+often+" times a year in "+t.Name)
+		}
 	}
-	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: about " +
+	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +
 		listed(wrong, "and") + "."
 	if len(f.behind) > 0 {
 		f.Text = "A dead worker is noticed after " + listed(noticed, "and") + ". " + alarms +
@@ -257,7 +299,7 @@ func (r *Review) restores() Finding {
 	}
 	for _, t := range r.Topologies {
 		if often(t, best) > 0 {
-			f.behind[t.Name] = "needs its backup more often"
+			f.behind[t.Name] = "more restores from a backup"
 		}
 	}
 	if len(f.behind) > 0 {

@@ -47,8 +47,8 @@ func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
 	}
 	r := review(15, 5)
 	assert.Equal(t, Open, r.Compared[0].Says)
-	assert.Equal(t, external+" loses fewer minutes if less than 6 % of the failures have a common cause, and "+stacked+
-		" if more do", r.Compared[0].Turns)
+	assert.Equal(t, "on average, "+external+" loses fewer minutes if less than 6 % of the failures have a common cause, "+
+		"and "+stacked+" if more do", r.Compared[0].Turns)
 	assert.Contains(t, r.Answer.Verdict, "The answer is open")
 
 	r = review(5, 5.1)
@@ -57,7 +57,8 @@ func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
 
 	r = review(5, 15)
 	assert.Equal(t, Fewer, r.Compared[0].Says)
-	assert.Equal(t, "The runs favour "+stacked+".", r.Answer.Verdict)
+	assert.Equal(t, "The runs favour "+stacked+". The reason: more minutes without API writes in "+external+".",
+		r.Answer.Verdict)
 }
 
 // The lines that explain the minutes add up to them, and each is a product that a reader can repeat.

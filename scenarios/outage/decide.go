@@ -84,10 +84,10 @@ func turn(all []Comparison, studies []*Study, rates *availability.Rates) {
 			return results[low.sides[side]].Promises[c.Promise].estimate
 		}
 		switch {
-		case low.sides != high.sides && low.Says == Fewer:
+		case low.sides != high.sides && (low.Says == Fewer || mean(many, 1).Ratio(mean(many, 0)) < 1/differs):
 			ahead, behind := mean(none, 1).Mean-mean(none, 0).Mean, mean(many, 0).Mean-mean(many, 1).Mean
-			c.Says, c.Turns = Open, fmt.Sprintf("%s loses fewer minutes if less than %s of the failures have a common "+
-				"cause, and %s if more do", low.A, percent(max(float64(most)*ahead/(ahead+behind), availability.Lasting)), low.B)
+			c.Says, c.Turns = Open, fmt.Sprintf("on average, %s loses fewer minutes if less than %s %% of the failures "+
+				"have a common cause, and %s if more do", low.A, Digits(100*float64(most)*ahead/(ahead+behind)), low.B)
 		case c.Says == Fewer && (low.sides != c.sides || mean(none, 0).Ratio(mean(none, 1)) > 1/differs):
 			c.Says, c.Turns = Open, fmt.Sprintf("%s loses fewer minutes only because of the assumed common causes; "+
 				"without them, %s loses %s, and %s %s", c.A, low.A, Digits(mean(none, 0).Mean), low.B, Digits(mean(none, 1).Mean))

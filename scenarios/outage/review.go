@@ -44,6 +44,16 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are ranges that "+
 		"hold the mean of endless runs in 95 of 100 cases; they do not say how exact the following rates are.",
 		thousands(runs))}, assumptions(&rates, studies[0].most, beyond)...)
+	var stretched []string
+	for _, s := range studies {
+		if s.Spec.Stretched() {
+			stretched = append(stretched, s.Name)
+		}
+	}
+	if stretched != nil {
+		r.Assumptions = append(r.Assumptions, fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
+			"subnet across them, which most clouds do not offer.", listed(stretched, "and")))
+	}
 	return r
 }
 
@@ -98,8 +108,9 @@ func limits(studies []*Study, r *availability.Rates) []string {
 			"compares it with real clusters. Try the failure that decides your case on a real one before you rely on it.",
 		"Parts fail cleanly. Disks that slow down, links that lose some packets, and failures that cause others are " +
 			"not played.",
-		"The cluster is small and nearly idle, and its application has three pods and no data. Real load adds to the " +
-			"times of requests. Their p99 rests on a few hundred requests.",
+		"A request counts as lost after 2 s. Clients that wait longer or try again lose less.",
+		"The application has three pods and no data, and etcd is nearly idle unless the cluster has a load:. The times " +
+			"of requests leave out TLS and the work of the API server. Their p99 rests on a few hundred requests.",
 		"The restore is a script that works at once, with a good backup of a tiny database. People and gigabytes " +
 			"take longer. The data of applications is no part of it.",
 		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}

@@ -2,6 +2,7 @@ package outage
 
 import (
 	"math"
+	"slices"
 
 	"ksim/scenarios/availability"
 	"ksim/sim/cluster/spec"
@@ -176,13 +177,17 @@ func (s *Study) cost(g group) uint64 {
 }
 
 // afford returns the runs with so many seeds of each group. If they take more events than are left, each group gets the
-// same share of what it needs.
+// same share of what it needs. A group in which only some writes fail until the repair gets its first seeds in any
+// case, unless nothing is left: one run says so little about that share that no comparison could be decided.
 func (b *Budget) afford(studies []*Study, seeds map[string]int) []Play {
 	within := func(share float64) (plays []Play, events uint64) {
 		for _, s := range studies {
 			for _, g := range s.groups {
 				has := len(s.samples(g.parts[0]))
 				more := int(float64(max(seeds[g.name]-has, 0)) * share)
+				if has == 1 && share > 0 && slices.ContainsFunc(g.parts, s.partly) {
+					more = max(seeds[g.name]-has, 0)
+				}
 				plays, events = append(plays, s.again(g, has+more)...), events+uint64(more)*s.cost(g)
 			}
 		}
@@ -194,4 +199,10 @@ func (b *Budget) afford(studies []*Study, seeds map[string]int) []Play {
 	}
 	b.Events -= min(events, b.Events)
 	return plays
+}
+
+// partly reports whether some writes fail while a part is down, but not all.
+func (s *Study) partly(part int) bool {
+	settled := s.samples(part)[0].Down[0][Write].Settled
+	return settled >= availability.Lasting && settled < 1
 }

@@ -33,6 +33,8 @@ import (
 	"ksim/cmd/ksim/pages"
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"
+	"ksim/cmd/ksim/studies"
+	"ksim/cmd/ksim/studies/review"
 	"ksim/scenarios"
 	"ksim/scenarios/learn"
 	"ksim/scenarios/outage"
@@ -159,15 +161,16 @@ func (o *Site) scenariosIn(words []string, sealed string) (names []string) {
 
 // page is what the frame of a page shows, and what the page is about.
 type page struct {
-	Path   string // of its folder: scenarios/node-failure; "": home
-	Title  string
-	About  string // one sentence
-	Data   any
-	Text   template.HTML   // of a document
-	Part   *theme          // of the course, of which that is the chapter; nil: of none
-	Design *story.Topology // nil: the page is about none
-	First  string          // what its cockpit opens with, if the page is about no scenario
-	Poster poster          // of that
+	Path      string // of its folder: scenarios/node-failure; "": home
+	Title     string
+	About     string // one sentence
+	Data      any
+	Text      template.HTML      // of a document
+	Part      *theme             // of the course, of which that is the chapter; nil: of none
+	Design    *story.Topology    // nil: the page is about none
+	Decisions []studies.Decision // to which the page leads
+	First     string             // what its cockpit opens with, if the page is about no scenario
+	Poster    poster             // of that
 
 	Base    string // the site's address; "": unknown
 	Exam    *cli.Exam
@@ -227,6 +230,9 @@ func (o *Site) build(work *cli.Work, names []string) map[string][]byte {
 		library: only(all, func(e *entry) bool { return !e.Sealed }),
 		drills:  only(all, func(e *entry) bool { return e.Task != "" })}
 	w.course = courseOf(w.library)
+	if builtin {
+		w.decisions, _ = studies.Decisions(work.Streams, studies.Recorded)
+	}
 	for i, d := range documents {
 		if strings.HasPrefix(d.file, "guide/") { // the course follows it
 			d.theme, w.course[i].Chapter = w.course[i], d
@@ -263,6 +269,7 @@ type writer struct {
 	builtin                 bool              // the scenarios are
 	library, drills, course []*theme
 	documents               []*document
+	decisions               []studies.Decision
 }
 
 func (w *writer) writeAll() {
@@ -286,8 +293,13 @@ func (w *writer) writeAll() {
 	}
 	if w.builtin {
 		designs := cli.Examined(scenarios.TopologyNames())
-		w.write("topologies", page{Path: "topologies", Title: "Topologies", Data: designs,
+		w.write("topologies", page{Path: "topologies", Title: "Topologies", Data: designs, Decisions: w.decisions,
 			About: "Where the machines of a control plane stand decides which failures a cluster survives."})
+		for _, d := range w.decisions {
+			w.write("decision", page{Path: "topologies/" + d.Name, Title: d.Question, About: d.Answer.Verdict,
+				Text: cli.Got(d.Article())})
+		}
+		w.files["review.css"] = []byte(review.Style)
 		for _, t := range designs {
 			w.write("topology", page{Path: "topologies/" + t.Name, Title: t.Title, About: t.Title, Design: t,
 				First: sandbox + "?topology=" + t.Name})

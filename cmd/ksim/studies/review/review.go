@@ -115,7 +115,17 @@ func choiceOf(t *scenarios.Topology) choice {
 	if trip := t.Spec.RoundTrip(); trip > 0 {
 		c.Settings = append(c.Settings, "round trip between etcd members "+scenarios.Latency(trip))
 	}
+	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.BetweenZonesP99); p99 > 0 {
+		c.Settings = append(c.Settings, "p99 of one way "+scenarios.Latency(p99))
+	}
 	c.Settings = append(c.Settings, "fsync "+scenarios.Latency(t.Spec.Fsync))
+	if t.Spec.FsyncP99 > 0 {
+		c.Settings = append(c.Settings, "its p99 "+scenarios.Latency(t.Spec.FsyncP99))
+	}
+	if load := t.Spec.Load; load != (spec.Load{}) {
+		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes a second",
+			max(load.Nodes, t.Spec.Nodes()), load.Writes))
+	}
 	for _, component := range slices.Sorted(maps.Keys(t.Spec.Flags)) {
 		for _, f := range t.Spec.Flags[component] {
 			c.Settings = append(c.Settings, component+" --"+f.Name+"="+f.Value)

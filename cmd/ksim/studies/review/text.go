@@ -37,7 +37,8 @@ func (d *Document) Text(page layout.Page) error {
 		page.Say("")
 		page.Table(table)
 	}
-	page.Say("")
+	page.Say("Each request opens a new connection from outside the zones. That costs two or three round trips, which " +
+		"a client beside an API server does not pay.\n")
 	return page.Fill(text, words(), d)
 }
 
