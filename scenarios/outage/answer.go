@@ -19,8 +19,9 @@ type Answer struct {
 
 // Finding is what the runs say about one topic.
 type Finding struct {
-	Topic string `json:"topic"`
-	Text  string `json:"text"`
+	Topic string   `json:"topic"`
+	Text  string   `json:"text"`
+	Runs  []string `json:"runs,omitempty"` // that show it, where no table names them
 
 	behind map[string]string // by the topologies that are clearly worse than another one, in what way
 }
@@ -139,6 +140,9 @@ func (r *Review) minutes(p Promise) Finding {
 			f.Text += fmt.Sprintf(forms[v], listed(others[v], "and"))
 		}
 	}
+	if len(others) > 0 && others[Fewer] == nil && others[turned] == nil {
+		f.Text = r.undecided(p, others[Open] != nil)
+	}
 	if turns != "" {
 		f.Text += turns + "."
 	}
@@ -154,6 +158,16 @@ func (r *Review) minutes(p Promise) Finding {
 		f.Text += " A range from 0 rests on too few runs: raise --budget."
 	}
 	return f
+}
+
+// undecided tells the minutes of topologies of which none loses fewer, in their own order so that none seems to win.
+func (r *Review) undecided(p Promise, open bool) string {
+	var each []string
+	for _, t := range r.Topologies {
+		each = append(each, t.Promises[p].MinutesPerYear.Range()+" in "+t.Name)
+	}
+	said := map[bool]string{true: "These runs cannot tell them apart.", false: "They lose about the same."}[open]
+	return said + " The minutes a year are " + listed(each, "and") + "."
 }
 
 // weakSpots names the parts whose failure alone stops writes, also those that have no rate and so cost no minutes.
@@ -254,6 +268,7 @@ func (r *Review) alarms() Finding {
 			wrong = append(wrong, "never in the runs of "+t.Name)
 		} else {
 			wrong = append(wrong, "about "+often+" times a year in "+t.Name)
+			f.Runs = append(f.Runs, t.Alarms.Runs[len(t.Alarms.Runs)-1])
 		}
 	}
 	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +

@@ -46,7 +46,7 @@ var asked = []struct {
 	{"stacked-or-external", "Stacked or external etcd?", usual + " external-3+3-two-balancers", "", 2},
 	{"distant-zones", "How far apart may the zones be?", usual, "network.betweenZones=1ms,5ms,25ms", 1},
 	{"slow-disks", "How slow may the disks of etcd be?", usual, "disk.fsync=1ms,10ms,100ms", 1},
-	{"fast-failover", "Should dead nodes be noticed after 16 s instead of 50 s?", usual,
+	{"fast-failover", "Should dead nodes be noticed after 16 seconds instead of 50?", usual,
 		"flags.kube-controller-manager.node-monitor-grace-period=50s,16s", 1},
 	{"own-balancers", "Which load balancer, on machines of our own?",
 		usual + " stacked-3-keepalived stacked-3-kube-vip stacked-3-per-node", "", 1},
@@ -54,7 +54,7 @@ var asked = []struct {
 		1},
 }
 
-// decisionBudget is the --budget of decisions. chosen: so that all of them are recorded in eight minutes on one core.
+// decisionBudget is the --budget of decisions. chosen: all of them together are recorded in less than ten minutes.
 const decisionBudget = 10 * time.Second
 
 // Decisions returns the decisions. It plays only the runs that a recording lacks, and returns one that has exactly the

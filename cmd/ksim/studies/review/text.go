@@ -20,6 +20,9 @@ func (d *Document) Text(page layout.Page) error {
 	page.Say("%s", d.Answer.Verdict)
 	for _, f := range d.Answer.Findings {
 		page.Say("- %s: %s", f.Topic, f.Text)
+		for _, run := range f.Runs {
+			page.Say("    %s", layout.Whole("$ "+run))
+		}
 	}
 	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
 	times := [][]string{{"HOW SLOW", "WRITE p50", "p90", "p99", "READ p50", "p90", "p99"}}
@@ -104,8 +107,12 @@ func lossesOf(r *outage.Result) (all []loss) {
 		for _, name := range sum.Worst.Failed {
 			failed = append(failed, outage.Spoken(name))
 		}
+		stopped := outage.Sets(sum.Minimal)
+		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // the minimal sets leave out common causes
+			stopped = strings.Join(failed, " and ") + " at once"
+		}
 		one := loss{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),
-			cmp.Or(outage.Sets(sum.Minimal), "nothing that was tested")}
+			cmp.Or(stopped, "nothing that was tested")}
 		if i := slices.IndexFunc(all, func(l loss) bool { l.Lost = one.Lost; return l == one }); i >= 0 {
 			all[i].Lost += ", " + one.Lost
 		} else {
