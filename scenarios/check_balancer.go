@@ -16,33 +16,34 @@ import (
 // Limits of load balancers. chosen.
 const (
 	maxBalancers = 2
-	leastInter   = 100 * time.Millisecond // between health checks: more often, they are all that a run does
+	leastInter   = 100 * time.Millisecond // more frequent health checks would take up most of a run's time
 )
 
-// balancerDefaults returns a kind of load balancer with its defaults, and the settings that apply to it beside kind.
+// balancerDefaults returns the defaults of a kind of load balancer, and the names of the settings that it accepts.
 // It returns nil for an unknown kind.
-func balancerDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
-	switch {
-	case kind == spec.HAProxy, kind == spec.Keepalived:
-		return haproxyDefaults(kind, on)
-	case kind == spec.KubeVIP:
+func balancerDefaults(kind spec.Kind, in *LoadBalancer) (lb *spec.LoadBalancer, settings string) {
+	const cloudSettings = "check inter fall rise hairpin"
+	switch kind {
+	case spec.HAProxy, spec.Keepalived:
+		return haproxyDefaults(kind, spec.Placement(in.On))
+	case spec.PerNode:
+		return proxyDefaults(in.Proxy)
+	case spec.KubeVIP:
 		return &spec.LoadBalancer{On: spec.OnControlPlanes}, "on lease balance"
-	case kind == spec.DNS:
+	case spec.DNS:
 		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // chosen: the default of most DNS providers
-	case kind == spec.AWS: // "Health checks for your target groups", 2022
+	case spec.AWS: // "Health checks for your target groups", 2022
 		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case kind == spec.Azure: // "Load Balancer health probes": the least that it allows
+	case spec.Azure: // "Load Balancer health probes": the least that it allows
 		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
 			cloudSettings
-	case kind == spec.GCP: // gcloud compute health-checks create
+	case spec.GCP: // gcloud compute health-checks create
 		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinItself},
 			cloudSettings
 	}
 	return nil, ""
 }
-
-const cloudSettings = "check inter fall rise hairpin"
 
 // proxyDefaults is balancerDefaults for a proxy on each node; the values are kubespray's (v2.28).
 func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
@@ -84,10 +85,7 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // as kubeadm's ha-considerations.md has it
 		kind = spec.Keepalived
 	}
-	lb, settings := balancerDefaults(kind, spec.Placement(b.On))
-	if kind == spec.PerNode {
-		lb, settings = proxyDefaults(b.Proxy)
-	}
+	lb, settings := balancerDefaults(kind, b)
 	if lb == nil { // the decoder has reported the kind
 		return
 	}
@@ -165,7 +163,7 @@ func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time
 	return or(given, otherwise)
 }
 
-// checkStreaks checks how many checks in a row change a verdict.
+// checkStreaks refuses a fall or a rise below 1.
 func (c *checker) checkStreaks(fall, rise *int) {
 	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted
 		if count != nil && *count < 1 {

@@ -53,8 +53,8 @@ func variants() []variant {
 // ExampleTopology is the topology that is listed with each kind of load balancer.
 const ExampleTopology = "stacked-3"
 
-// TwoBalancers ends the names of topologies with a pair of load balancers.
-const TwoBalancers = "-two-balancers"
+// twoBalancers ends the names of topologies with a pair of load balancers.
+const twoBalancers = "-two-balancers"
 
 // patterns returns all built-in topologies, and how many of them are listed: those come first.
 func patterns() (all []pattern, listed int) {
@@ -69,8 +69,11 @@ func patterns() (all []pattern, listed int) {
 		pattern{name: "two-locations-and-a-witness", file: "two-locations-and-a-witness"})
 	var examples, others []pattern
 	for _, p := range all[1:] {
-		all = append(all, pattern{p.name + TwoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"}), nil})
-		to := map[bool]*[]pattern{true: &examples, false: &others}[p.name == ExampleTopology]
+		all = append(all, pattern{p.name + twoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"}), nil})
+		to := &others
+		if p.name == ExampleTopology {
+			to = &examples
+		}
 		for _, v := range variants() {
 			*to = append(*to, pattern{p.name + v.suffix, p.file, p.set, &v})
 		}
@@ -101,7 +104,7 @@ func (p *pattern) named() string { return p.name }
 
 // BalancerSuffixes returns the endings that give a topology another load balancer, each with a description.
 func BalancerSuffixes() [][2]string {
-	all := [][2]string{{TwoBalancers, "two load balancers that share an address"}}
+	all := [][2]string{{twoBalancers, "two load balancers that share an address"}}
 	for _, v := range variants() {
 		all = append(all, [2]string{v.suffix, v.title})
 	}
@@ -149,7 +152,7 @@ func NamedTopology(name string) (*Topology, error) {
 	t, err := c.topology(p.read())
 	if err == nil {
 		t.Name, t.Value = name, name
-		if strings.HasSuffix(name, TwoBalancers) {
+		if strings.HasSuffix(name, twoBalancers) {
 			t.Title += ", and two load balancers"
 		}
 	}

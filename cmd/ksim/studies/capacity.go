@@ -107,6 +107,18 @@ func inTheWay(k *whatif.Capacity) string {
 	return cmp.Or(strings.Join(rules, ", "), "-")
 }
 
+// addition describes new nodes: 2 like worker-1 (large) in b.
+func addition(a whatif.Addition) string {
+	text := fmt.Sprintf("%d like %s", a.Nodes, node(a.CopyOf))
+	if a.Pool != "" {
+		text += " (" + a.Pool + ")"
+	}
+	if a.Zone != "" {
+		text += " in " + a.Zone
+	}
+	return text
+}
+
 // notes explains a row: which pods wait for what, and which nodes help.
 func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
@@ -128,7 +140,7 @@ func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
 		say("No room for %s (%s).", layout.Some(names, 3), strings.Join(lacks, ", "))
 	}
 	if k.NoRoom > 0 && enough {
-		say("The totals would do, but the free room is in small pieces or on nodes that these pods cannot use.")
+		say("The totals are enough, but the free room is in small pieces or on nodes that these pods cannot use.")
 	}
 	if !enough && k.CPU.Stuck+k.Memory.Stuck > 0 {
 		say("Other obstacles hold back %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
@@ -142,14 +154,13 @@ func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
 			story.Count(k.Pending, "pod"))
 	}
 	for _, a := range k.Add {
-		nodes = append(nodes, strings.TrimSuffix(strings.Replace(
-			fmt.Sprintf("%d like %s (%s) in %s", a.Nodes, node(a.CopyOf), a.Pool, a.Zone), " ()", "", 1), " in "))
+		nodes = append(nodes, addition(a))
 	}
 	switch {
 	case nodes != nil && k.Least:
 		say("Add %s; one fewer is not enough:", layout.Some(nodes, len(nodes)))
 	case nodes != nil:
-		say("The search has stopped after %d runs, at %s:", k.Runs, layout.Some(nodes, len(nodes)))
+		say("The search stopped after %d runs, at %s:", k.Runs, layout.Some(nodes, len(nodes)))
 	}
 	return all
 }
