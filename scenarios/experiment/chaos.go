@@ -81,9 +81,9 @@ func (w *writer) actions(format string, runs []*Recording) (all []*action) {
 			return !slices.ContainsFunc(r.commands, func(o *command) bool { return o.fault == c.fault && o.text == c.text })
 		}
 		switch {
-		case c.fault == "" && looks.MatchString(c.text):
+		case c.fault == "" && readOnly.MatchString(c.text):
 			if c.args[0] != "sleep" {
-				add(&w.caveats, "%s only looks at the cluster; that is left out.", stepID(c.step))
+				add(&w.caveats, "%s is left out, because it changes nothing in the cluster.", stepID(c.step))
 			}
 		case c.fault == "":
 			w.refuse(c.step, "%s runs no commands but faults, and this has %s; use --experiment shell", format, c.args[0])
@@ -238,8 +238,8 @@ func (w *writer) endActions(all []*action, f shell.Fault, at time.Duration) {
 	}
 }
 
-// delay is how long a machine waits before it does an action. chosen: the tool gets its answer before the network goes,
-// and all candidates of a moving target have looked before one of them acts.
+// delay is how long a machine waits before it does an action. chosen: the tool must get its answer before the network
+// is cut, and all candidates of a moving target must have run their guard before one of them acts.
 func (a *action) delay() time.Duration {
 	if a.guard != "" {
 		return 3 * time.Second
@@ -285,7 +285,7 @@ func manifest(apiVersion, kind, namespace, name string, spec fields) fields {
 // workflow returns a PhysicalMachine for each machine, and a Workflow in which each action waits for its time.
 func (w *writer) workflow(actions []*action) (objects []fields) {
 	const version, namespace = "chaos-mesh.org/v1alpha1", "chaos-mesh"
-	const brief = 10 * time.Second // chosen: long enough for Chaos Mesh to do what does not last
+	const brief = 10 * time.Second // chosen: long enough for Chaos Mesh to inject a momentary fault
 	var hosts, branches []string
 	var templates []fields
 	for i, a := range actions {

@@ -32,9 +32,9 @@ const (
 	leaseDuration = "leader-elect-lease-duration"
 )
 
-// looks matches the commands that change nothing in a cluster. One that is missing here only adds a step to a timeline.
-var looks = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|date|` +
-	`test|\[|true|false|\.|cd|export|curl|ip|journalctl|sed -n|crictl ps|systemctl status|` +
+// readOnly matches the commands that change nothing in a cluster. A command that is missing here only adds a step.
+var readOnly = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
+	`date|test|\[|true|false|\.|cd|export|curl|ip|journalctl|sed -n|crictl ps|systemctl status|` +
 	`etcdctl( \S+)* (get|list|status|health)|` +
 	`kubectl( -\S+( \S+)?)* (get|describe|logs|events|top|version|wait|rollout status))( |$)`)
 
@@ -126,7 +126,7 @@ func (p *prediction) findSteps() (ids []string) {
 			before := ids[len(ids)-1]
 			return r.began(id).Sub(r.began(before)) < together || r.marks[id].at.Sub(r.marks[before].at) < together
 		}
-		if looks.MatchString(c.text) || slices.ContainsFunc(p.runs, lacks) ||
+		if readOnly.MatchString(c.text) || slices.ContainsFunc(p.runs, lacks) ||
 			ids != nil && slices.ContainsFunc(p.runs, near) {
 			continue
 		}
@@ -220,8 +220,8 @@ func (p *prediction) addEvents() {
 
 func spread(values []time.Duration) time.Duration { return slices.Max(values) - slices.Min(values) }
 
-// causesOf returns the events that can lead to an event, the most direct first. Of these and the step, the event is
-// counted from the one that it follows most regularly.
+// causesOf returns the events that can lead to an event, the most direct first. The event is counted from
+// the one of these, or from the step, for which its delay varies least.
 func causesOf(k key, all []key) (causes []key) {
 	isWorkload := func(k key) bool { return strings.HasPrefix(k.of, "workload/") }
 	for _, event := range kinds[kindOf(k.event)].causes {
@@ -236,6 +236,9 @@ func causesOf(k key, all []key) (causes []key) {
 	return causes
 }
 
+// observable reports whether a probe can run on a real cluster. A probe of heartbeats looks inside simulated kubelets.
+func observable(probe *scenarios.TrafficResult) bool { return probe.API != "heartbeat" }
+
 // addProbes adds the figures of each probe after a step, until the command of the next one.
 func (p *prediction) addProbes(step int, ids []string) {
 	probed := slices.Min(p.each(func(i int, r *Recording) time.Duration {
@@ -248,6 +251,9 @@ func (p *prediction) addProbes(step int, ids []string) {
 		return
 	}
 	for _, probe := range p.runs[0].result.Traffic {
+		if !observable(&probe) {
+			continue
+		}
 		p.Steps[step].Probed = &probed
 		values := map[string][]time.Duration{}
 		for i, r := range p.runs {

@@ -5,10 +5,10 @@
 #
 #   1. Enter the names of your machines under "Your cluster" below.
 #   2. bash THIS setup      creates the scenario's workloads; replace images that do not exist
-#   3. bash THIS run        asks you, does the steps, and collects events and probes
+#   3. bash THIS run        asks you, runs the steps, and collects events and probes
 #   4. ksim verify THIS -f ksim-observed/events.json ksim-observed/probes.log
 #
-# "bash THIS observe" only collects, for faults that a chaos tool causes. When the script ends, also by Ctrl-C, it
+# "bash THIS observe" only collects, for faults that a chaos tool causes. When the script ends, even after Ctrl-C, it
 # undoes its faults, but not the other commands of the steps. It needs bash 5, kubectl, and ssh with sudo on the
 # machines. All clocks must be synchronised.
 #

@@ -73,6 +73,11 @@ func oneLine(text string) string { return strings.Join(strings.Fields(text), " "
 
 // check refuses what no format can do, and notes what all of them do differently.
 func (w *writer) check(r *Recording) {
+	for _, p := range r.result.Traffic {
+		if !observable(&p) {
+			add(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
+		}
+	}
 	for _, c := range r.commands {
 		if len(c.args) > 1 && c.args[0] == "wait" && !regexp.MustCompile(`^(%?\d+|-n)$`).MatchString(c.args[1]) {
 			w.refuse(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
@@ -209,11 +214,11 @@ func (w *writer) steps() string {
 }
 
 func (w *writer) probeLines() string {
-	if len(w.result.Traffic) == 0 {
-		return "probes() { :; }\n\n"
-	}
-	text := "# If a probe's machine cannot reach the address of a Service, enter another URL.\nprobes() {\n"
+	text := ""
 	for i, p := range w.result.Traffic {
+		if !observable(&p) {
+			continue
+		}
 		timeout := inSeconds(w.scenario.Traffic[i].Within())
 		ask := fmt.Sprintf("ask_%s %s", p.API, timeout)
 		if p.Service != "" {
@@ -226,5 +231,8 @@ func (w *writer) probeLines() string {
 		}
 		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, quote(p.Name), inSeconds(p.Every), ask)
 	}
-	return text + "}\n\n"
+	if text == "" {
+		return "probes() { :; }\n\n"
+	}
+	return "# If a probe's machine cannot reach the address of a Service, enter another URL.\nprobes() {\n" + text + "}\n\n"
 }

@@ -52,7 +52,7 @@ type Row struct {
 const (
 	AsExpected = "as expected"
 	NotChecked = "not checked"
-	Missing    = "missing"
+	missing    = "missing"
 	absent     = "absent" // and optional
 	early      = "early"
 	late       = "late"
@@ -90,7 +90,7 @@ func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	empty := len(o.events) == 0 // so it proves nothing that a forbidden or an optional event is absent
+	empty := len(o.events) == 0 // then the absence of a forbidden or optional event proves nothing
 	checked := func(r Row) bool { return r.Verdict != NotChecked && (!empty || r.Step != "" && r.Verdict != absent) }
 	if !slices.ContainsFunc(c.Entries, checked) {
 		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
@@ -301,7 +301,7 @@ func (c *comparison) judge(step int, e *Entry, cut bool) Row {
 	case !happened && cut && c.due(step, e, 0).After(c.end):
 		row.Reason = "it is due after --until"
 	case !happened:
-		row.Verdict, row.Failed, row.Reason = Missing, true, kinds[kindOf(e.Event)].missing
+		row.Verdict, row.Failed, row.Reason = missing, true, kinds[kindOf(e.Event)].missing
 		if cause != nil && !known {
 			row.Reason = ""
 		} else if e.Event == notReady && cause != nil && cause.Event == notReady {
@@ -372,7 +372,7 @@ func (c *comparison) judgeProbe(step int, e *Entry, row Row, cut bool) Row {
 	case figures == nil:
 		row.Reason = "no log has requests of the probe after the step"
 	case !measured:
-		row.Verdict, row.Failed, row.Reason = Missing, !e.Optional, "no request was answered"
+		row.Verdict, row.Failed, row.Reason = missing, !e.Optional, "no request was answered"
 	default:
 		if row.Observed = seconds(&value); e.Figure == p50Rise || e.Figure == p90Rise {
 			p.slack = 0

@@ -157,6 +157,17 @@ func TestManifestsHaveEveryFaultWithItsEnd(t *testing.T) {
 	}
 }
 
+// The script has no function for such a probe, and would stop before the first step.
+func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
+	t.Parallel()
+	script, err := written(t, Shell, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
+  traffic: [{name: beats, api: heartbeat}], steps: [{at: 1s, run: fault crash worker-1}]}`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "the probe beats is left out")
+	assert.Contains(t, script, "probes() { :; }")
+	assert.NotContains(t, script, "probe: beats")
+}
+
 func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ format, step, said string }{
