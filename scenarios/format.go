@@ -140,17 +140,17 @@ type LoadBalancer struct {
 	Script    *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
 	Lease     *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
 	Balance   bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
-	Check     string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default /healthz"`
-	Inter     *time.Duration `yaml:"inter" doc:"time between checks; default 2s"`
-	Fall      *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default 3"`
-	Rise      *int           `yaml:"rise" doc:"good checks until it is UP; default 2"`
-	Timeout   *time.Duration `yaml:"timeout" doc:"idle time of a connection, client and server; default 1h"`
+	Check     string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
+	Inter     *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
+	Fall      *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
+	Rise      *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
+	Timeout   *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
 	Count     *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
 	Nopreempt *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
 	Zones     []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
 	Proxy     string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
 	TTL       *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
-	Hairpin   string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when an API server's node calls it"`
+	Hairpin   string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
 }
 
 // CheckScript is keepalived's vrrp_script.
@@ -216,7 +216,7 @@ type Traffic struct {
 	Service string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
 	API     string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
 	Every   *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
-	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s"`
+	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s, for heartbeat 15s"`
 	Late    *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`
 	Begins  time.Duration  `yaml:"begins" doc:"when the first probe is sent; default: at the start"`
 	From    string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`

@@ -91,7 +91,7 @@ func (c *checker) checkDump(in *Cluster, s *spec.Cluster) {
 
 // FromDump makes the scenario of a cluster that was printed with kubectl get, to which manifests are applied. Its
 // parameters: lose=node/a, zone/b or control-plane/c switches machines off after a minute, drain=node/a drains a node
-// then, for=20m is how long the look goes on after that, add=a:2 gives the cluster two copies of the node a from the
+// then, for=20m is how long the run goes on after that, add=a:2 gives the cluster two copies of the node a from the
 // start. All workloads are to have their pods in the end. Its error is a *source.Problems, or says which parameter is
 // wrong.
 func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error) {

@@ -36,7 +36,7 @@ type Options struct {
 	Causes bool
 	// Examined gives the cluster a machine for the examiner: probes without from run there, and so may a Part.
 	Examined bool
-	// Probed is told of each request of a probe once its outcome is known. nil: nobody is.
+	// Probed, if set, is called for each request of a probe once its outcome is known.
 	Probed func(name string, sent, took time.Duration, ok bool)
 }
 

@@ -125,7 +125,7 @@ func Guidance(c *spec.Cluster) (all []Crossing) {
 			beyond += " The leader's heartbeats are late."
 		}
 		if p99 > election {
-			beyond += " Followers can lose sight of the leader and elect another one."
+			beyond += " Followers may then time out and elect another leader."
 		}
 		all = append(all, Crossing{"fsync", p99, longestFsync,
 			fmt.Sprintf("The p99 of fsync is %s; etcd advises less than %s.", Latency(p99), Latency(longestFsync)), beyond,

@@ -135,7 +135,7 @@ func (p *probe) tick() {
 const heartbeatTimeout = 15 * time.Second
 
 // silentWorker names a worker whose kubelet runs, but has had no heartbeat confirmed within the timeout; "" if there is
-// none. It sends no request: the kubelets' own are the probes.
+// none. It sends no request of its own.
 func (p *probe) silentWorker() string {
 	k, within := p.run.Kernel, or(p.spec.Timeout, heartbeatTimeout)
 	for _, worker := range p.run.Scenario.Spec.Workers {

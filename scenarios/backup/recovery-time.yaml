@@ -10,7 +10,7 @@ lesson: |
   here has `/etc/kubernetes` and the kubelet's settings, too. The restore unpacks the snapshot on each machine, puts these
   files back, and starts the services. It raises etcd's revision, so that all clients read the restored state again.
 
-  Containers that run on workers need no control plane, so the application answers all the time.
+  Containers that run on workers need no control plane, so the application keeps answering.
 
   In real life: most of the recovery time passes before the first command, and a person types more slowly than this
   script. `ksim topology compare` plays this scenario for each topology, and adds the time until somebody acts.

@@ -4,12 +4,12 @@ title: etcd's disks begin to stall now and then
 level: advanced
 lesson: |
   Half of all fsyncs still take 3 ms, so the median of the disk looks fine. But one in a hundred takes more than 100 ms,
-  as on a network disk that a busy neighbour uses, too.
+  as on a network disk that is shared with a busy neighbour.
 
   A write needs an fsync on the leader and on one other member. And ten times a second each member commits its database,
   with two more fsyncs during which it serves nothing. Every request that arrives during a stall waits for it. So in a
-  busy cluster far more than one request in a hundred is slow. A stall of more than a second could also cost the leader
-  its place, because it sends no heartbeats meanwhile.
+  busy cluster far more than one request in a hundred is slow. A stall of more than a second could also cause an
+  election, because the leader sends no heartbeats meanwhile.
 
   In real life, watch the p99 of `etcd_disk_wal_fsync_duration_seconds`, not its average. etcd advises less than 10 ms.
   Give etcd a disk of its own.

@@ -11,7 +11,7 @@ lesson: |
   nodes. All priorities fall by 2, so their order is the same as before, and the address stays where it is. The log of
   keepalived says `failed` on each node, but neither keepalived nor haproxy is the problem: look at etcd.
 
-  Unlike kube-vip, keepalived does not depend on the cluster for the address: compare `ksim run kube-vip-no-majority`.
+  Unlike kube-vip, keepalived keeps the address without the cluster's help: compare `ksim run kube-vip-no-majority`.
 duration: 2m
 
 cluster:

@@ -3,9 +3,9 @@ name: cloud-checks
 title: A control plane node dies behind a cloud's load balancer with its default checks
 level: intermediate
 lesson: |
-  A cloud's load balancer is no machine of yours, and hardly ever fails. But it is only as quick as its health checks.
-  A Network Load Balancer of AWS checks every 30 s, and takes a target out after three failures (today's default is
-  two). It passes packets through and never tries a second target, so until then a third of all new connections hang.
+  A cloud's load balancer does not run on your machines, and hardly ever fails. But it is only as quick as its health checks.
+  This AWS Network Load Balancer checks every 30 s, and takes a target out after three failures (the default in 2022;
+  today it is two). It passes packets through and never tries a second target, so until then a third of all new connections hang.
 
   The installers of Kubernetes therefore set their own checks. Try those of Cluster API with
   `--set inter=10s --set check=/readyz`, and the defaults of the other clouds with `--set cloud=gcp --set inter=5s`.

@@ -7,12 +7,12 @@ lesson: |
   every API server answers it with 401, and all targets count as unhealthy. Yet everything works: when no target is
   healthy, the load balancers of AWS and Google **fail open**, and send connections to all targets.
 
-  So there is no health check at all. When a node dies, it goes on getting a third of the connections until somebody
+  So the health check has no effect. When a node dies, it goes on getting a third of the connections until somebody
   repairs it. Azure would have sent no connection anywhere, and the mistake would have been found on the first day.
 
   The same happens when etcd loses its majority: `/readyz` fails everywhere, and the dead nodes get connections again.
 
-  In real life, raise an alarm when the number of healthy targets is too low, even if requests succeed.
+  In real life, set an alert for when the number of healthy targets is too low, even if requests succeed.
 duration: 2m30s
 
 cluster:
@@ -53,4 +53,4 @@ questions:
       - traffic["users"].failed == 0
       - traffic["users"].failed > 0 && traffic["users"].failed <= 45
       - traffic["users"].failed > 45
-    because: No target is healthy, so the load balancer sends connections to all of them, also to the dead one.
+    because: No target is healthy, so the load balancer sends connections to all of them, including the dead one.

@@ -1,19 +1,19 @@
 ksim: 1
 name: cloud-hairpin
-title: A control plane node calls the load balancer that it stands behind
+title: A control plane node calls its own load balancer
 level: advanced
 lesson: |
-  An internal load balancer of Azure, and one of AWS that keeps the client's address, cannot send a connection back to
-  the machine that it came from: the answer does not pass the load balancer, and the client does not recognise it. This
-  is called a **hairpin**. With three control plane nodes, a third of their own connections time out. With one node all
-  of them do, which is why `kubeadm init` hangs behind such a load balancer. Nobody else notices anything.
+  A connection that a load balancer sends back to the machine that it came from is called a **hairpin**. Azure's internal
+  load balancer cannot do that, and neither can that of AWS if it preserves the client's address: the answer bypasses the
+  load balancer, so the client does not recognise it. With three control plane nodes, a third of their own connections
+  time out. With one node all of them do, which is why `kubeadm init` hangs. Other clients are not affected.
 
-  Google's internal load balancer has the opposite habit (`hairpin: itself`): a node that calls it always reaches its own
+  Google's internal load balancer does the opposite (`hairpin: itself`): a node that calls it always reaches its own
   API server, even if that is down.
 
   In real life, let control plane nodes talk to their own API server, as this scenario does with `/etc/hosts`. Recent
   releases of kubeadm do so for the kubelet, the scheduler and the controller manager, but not for kubectl and
-  kube-proxy. At AWS you can also turn off the preservation of client addresses (`hairpin: works`).
+  kube-proxy. On AWS you can also turn off the preservation of client addresses (`hairpin: works`).
 duration: 1m40s
 
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: azure}}
@@ -26,7 +26,7 @@ steps:
   - name: nothing is broken, and all API servers are ready
     at: 1s
     run: kubectl get nodes
-  - name: cp-1 is told that the name of the API means itself
+  - name: cp-1 is pointed at its own API server
     at: 1m
     on: cp-1
     run: echo '127.0.0.1 lb' >> /etc/hosts
@@ -45,7 +45,7 @@ expect:
 
 questions:
   - before: nothing is broken, and all API servers are ready
-    ask: Three healthy API servers stand behind an internal load balancer of Azure. A program on cp-1 calls that load balancer. How many of its connections fail?
+    ask: Three healthy API servers are behind Azure's internal load balancer. A program on cp-1 calls that load balancer. How many of its connections fail?
     choices: [none, a third, all]
     answer: 2
     shown: a third of the requests from cp-1 fail

@@ -6,12 +6,12 @@ lesson: |
   DNS round robin needs no load balancer, but **nothing checks the addresses**. A third of all new connections begin
   with the dead one, until somebody changes the record and the cached answers have expired.
 
-  Programs in Go, such as kubectl and the kubelet, try the addresses one after the other and divide their time among
+  Go programs, such as kubectl and the kubelet, try the addresses one after the other and divide their time among
   them. They have 30 s to connect, so the dead address costs 10 s, and then the request succeeds. Each address gets
-  at least 2 s, so a hasty client never gets to the second address. Clients in other languages may try only
-  the first one.
+  at least 2 s, so a client with a shorter timeout never tries the second address. Clients in other languages may try
+  only the first one.
 
-  An API server that has merely stopped is cheap, because its machine refuses the connection at once. One that accepts
+  An API server that has merely stopped causes no delay, because its machine refuses the connection at once. One that accepts
   connections but cannot answer is never skipped.
 
   In real life, keep the TTL short, and have something remove dead addresses from the record.

@@ -6,7 +6,7 @@ lesson: |
   This is the setup of kubeadm's guide: **haproxy** and **keepalived** run on each control plane node. haproxy listens on
   port 8443 and spreads the connections over all API servers. keepalived gives one node the shared address.
 
-  When that node loses power, another one has the address after 3.6 s. A haproxy that hangs takes **nine times as long**.
+  When that node loses power, another one has the address after 3.6 s. If haproxy hangs, it takes **nine times as long**.
   keepalived runs `/etc/keepalived/check_apiserver.sh` every 3 s, and the guide has `fall 10`: only the tenth failure in a
   row counts. Then the priority of the node falls from 101 to 99. The others, with 100, now ignore its announcements, and
   one of them takes the address 3.6 s later.
@@ -48,7 +48,7 @@ expect:
 
 questions:
   - before: haproxy hangs on the node that has the address
-    ask: keepalived checks haproxy every 3 seconds, as kubeadm's guide has it. After how many seconds does the address move?
+    ask: keepalived checks haproxy every 3 seconds, as in kubeadm's guide. After how many seconds does the address move?
     measured: another node takes the address
     within: 5s
     because: Ten runs of the script must fail, which takes about 30 s. The other nodes then wait for another 3.6 s.

@@ -58,7 +58,7 @@ expect:
 
 questions:
   - before: kubeadm init, and kube-vip has admin.conf
-    ask: This manifest of kube-vip has worked in the running cluster. What happens when kubeadm init makes a new one with it?
+    ask: This kube-vip manifest has worked in the running cluster. What happens if you use it while kubeadm init creates a new cluster?
     choices: [kube-vip takes the address as soon as the API server runs, "the API server runs, but kube-vip never takes the address"]
     answer: 2
     shown: the API server runs, but nobody has the address

@@ -7,8 +7,8 @@ lesson: |
   has the address**, although every API server still runs.
 
   That misleads whoever is on call. kubectl reports a timeout or `no route to host`, which looks like a fault of the
-  network. The API servers could still say what is wrong, and answer some reads from their caches, but only under their
-  nodes' own names: `kubectl --server https://cp-1:6443 get --raw /readyz`. Keep a kubeconfig file for that day.
+  network. The API servers could still say what is wrong, and answer some reads from their caches, but only at their
+  nodes' own addresses: `kubectl --server https://cp-1:6443 get --raw /readyz`. Keep such a kubeconfig file ready.
 
   kube-vip needs no repair. When etcd has a majority again, one of the instances takes the Lease and the address.
 duration: 2m10s

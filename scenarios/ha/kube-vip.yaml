@@ -4,8 +4,8 @@ title: kube-vip gives the API one address, and the node that has it fails
 level: intermediate
 lesson: |
   **kube-vip** is a static pod on each control plane node. The instances compete for the Lease `plndr-cp-lock`, as
-  controller managers do for theirs, and the winner adds the shared address to its node. No further machine is needed.
-  Nothing is balanced either: all requests go to the API server of that node.
+  controller managers do for theirs, and the winner adds the shared address to its node. No extra machine is needed.
+  But there is no load balancing: all requests go to the API server of that node.
 
   When the node loses power, the others wait until the Lease has not changed for 15 s. So the API is unreachable for 13 to
   about 20 s, although two API servers work all the time. The node does not take the address back when it returns.
@@ -14,7 +14,7 @@ lesson: |
   address after 10 s, and restarts. The others still wait for the Lease to expire, so this takes as long as a power cut.
 
   kubeadm's guide and kubespray shorten the Lease to 5 s, and the outage to between 4 and about 8 s.
-  `ksim run kube-vip-slow-disk` shows the price. To change the times here, edit `vip_leaseduration`, `vip_renewdeadline` and
+  `ksim run kube-vip-slow-disk` shows the drawback. To change the times here, edit `vip_leaseduration`, `vip_renewdeadline` and
   `vip_retryperiod` in `/etc/kubernetes/manifests/kube-vip.yaml`.
 duration: 2m40s
 
@@ -79,4 +79,4 @@ questions:
       - traffic["users"].failed < 100
       - traffic["users"].failed >= 100 && traffic["users"].up
       - '!traffic["users"].up'
-    because: kube-vip renews the Lease through the API server of its own node. Without that one, the Lease expires.
+    because: kube-vip renews the Lease through the API server of its own node. Without that server, the Lease expires.

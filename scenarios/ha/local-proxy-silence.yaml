@@ -57,4 +57,4 @@ questions:
       - traffic["heartbeats"].failed == 0
       - traffic["heartbeats"].failed > 0 && traffic["heartbeats"].up
       - '!traffic["heartbeats"].up'
-    because: The proxy does not move a connection that exists. The kubelet gives it up after 30 s of silence and 15 s without an answer to its ping.
+    because: The proxy does not move an existing connection. The kubelet gives it up after 30 s of silence and 15 s without an answer to its ping.

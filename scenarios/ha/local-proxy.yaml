@@ -4,8 +4,8 @@ title: Each node has a proxy of its own, and the first control plane node dies
 level: intermediate
 lesson: |
   kubespray installs no load balancer by default. Instead each worker runs nginx at `127.0.0.1:6443`, and its kubelet and
-  kube-proxy connect there. k3s and RKE2 do the same inside their agent. No single machine stands between the nodes and
-  the API. nginx has no health checks: it waits 1 s for a dead server, tries the next one, and skips the dead one for 10 s.
+  kube-proxy connect there. k3s and RKE2 do the same inside their agent. So the nodes depend on no single machine to
+  reach the API. nginx has no health checks: it waits 1 s for a dead server, tries the next one, and skips the dead one for 10 s.
 
   But these proxies serve only the nodes. **People and pipelines outside have the first control plane node in their
   kubeconfig.** When that node dies, the cluster is healthy, and yet nobody can deploy anything.

@@ -6,11 +6,11 @@ lesson: |
   An API server listens on port 6443 of all addresses of its node. So a haproxy on the same node needs another port, here
   8443, and all kubeconfig files name `lb:8443`.
 
-  Somebody wants the usual port and changes `haproxy.cfg`. haproxy cannot bind the port and ends, and systemd soon gives
+  Somebody wants the usual port and changes `haproxy.cfg`. haproxy cannot bind the port and exits, and systemd soon gives
   up. The API server works as before, so the change looks harmless and stays in the file.
 
-  At the next reboot **haproxy starts first** and gets the port. Now the API server of that node ends with `address already
-  in use`, again and again. haproxy answers in its place with the help of the other two, so even the health checks of port
+  At the next reboot **haproxy starts first** and gets the port. Now the API server of that node exits with `address already
+  in use`, again and again. haproxy answers in its place by asking the other two API servers, so even the health checks of port
   6443 succeed. This can go unnoticed until the other nodes are rebooted.
 duration: 2m10s
 

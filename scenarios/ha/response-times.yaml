@@ -5,7 +5,7 @@ level: intermediate
 lesson: |
   etcd confirms a write when a majority of its members has it on disk. The leader needs one round trip to its nearest member
   for that. An API server that asks a follower pays a second round trip, from that follower to the leader. A read that must be
-  up to date takes the same way, without the disk.
+  up to date takes the same path, without the disk.
 
   So the distance between zones decides how slow the API is. Where the distances differ, it also matters which member
   leads, and etcd does not choose the best one. Try these:

@@ -4,8 +4,8 @@ title: An API server restarts faster than the load balancer can notice
 level: advanced
 lesson: |
   By default an API server closes its port as soon as it is told to stop. A cloud's load balancer needs several failed
-  checks to notice, and does not try another target meanwhile. So each planned restart, as in an upgrade, refuses some
-  connections. haproxy hides this, because it tries the next server.
+  checks to notice, and does not try another target meanwhile. So during each planned restart, as in an upgrade, some connections
+  are refused. haproxy hides this, because it tries the next server.
 
   With `--shutdown-delay-duration`, the API server first makes `/readyz` fail, and **goes on serving** for that long. The
   load balancer takes it out before the port closes, and no request is lost.

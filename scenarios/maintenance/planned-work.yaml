@@ -15,8 +15,8 @@ lesson: |
   workers.
 
   In real life: a single load balancer is the reason why users notice the reboots. `--set topology=stacked-3-two-balancers`
-  shows the difference, and so does `--set topology=stacked-3-kube-vip`. `--set machines='etcd-1 etcd-2 cp-1'` chooses other
-  machines than the nodes and the load balancers, or another order.
+  shows the difference, and so does `--set topology=stacked-3-kube-vip`. `--set machines='etcd-1 etcd-2 cp-1'` chooses the
+  machines and their order; by default, these are all nodes and then the load balancers.
 
 params:
   topology: stacked-3

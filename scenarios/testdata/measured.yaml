@@ -342,5 +342,5 @@ never:
   - "Other releases: only v1.36.0 was measured. For v1.11 to v1.35 and v1.37, ksim follows their source code and release notes. v1.38 behaves like v1.37."
   - "An installation with kubeadm, an upgrade, or a certificate that expires."
   - "Failures in clusters with more than 13 nodes, or with any load."
-  - "Other load balancers than haproxy and keepalived, above all those of cloud providers."
+  - "Load balancers other than haproxy and keepalived: kube-vip, a proxy on each node, DNS round robin, and those of cloud providers. keepalived was measured without a check script."
   - "Lost packets and limited bandwidth."

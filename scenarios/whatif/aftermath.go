@@ -101,7 +101,7 @@ func settlesWithin(nodes int) time.Duration {
 	return time.Duration(10*nodes+longestToleration+1000) * time.Second
 }
 
-// settle plays on until all pods that will be evicted are, and nothing has changed for a while. Then it counts.
+// settle plays on until all evictions are over and nothing has changed for a while. Then it counts the missing pods.
 func (a *aftermath) settle() error {
 	const quiet = 20 * time.Second // chosen: twice the scheduler's longest backoff
 	lost := 0
@@ -225,7 +225,7 @@ func (s *scene) tolerated(node *corev1.Node) bool {
 	})
 }
 
-// note counts pods of a workload among those that something keeps from running.
+// note adds an obstacle to a list, or adds its pods to the entry with the same rule and workload.
 func note(all *[]Obstacle, o Obstacle) {
 	i := slices.IndexFunc(*all, func(is Obstacle) bool { return is.Rule == o.Rule && is.Workload == o.Workload })
 	if i < 0 {

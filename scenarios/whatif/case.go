@@ -119,7 +119,7 @@ func (e Event) begin(d *dump.Dump, length time.Duration, progress func(time.Dura
 	return begin(s, progress)
 }
 
-// lookOn lets the event happen, and counts for a while.
+// lookOn plays the event, and counts the missing pods until look has passed.
 func (t *tally) lookOn(d *dump.Dump, e Event, look time.Duration) (*Case, error) {
 	r, c := t.run, &Case{BlockedDrains: []Blocked{}, NotReady: t.notReady(d)}
 	for !r.Ended() && r.Now() < scenarios.LostAt+look {

@@ -27,7 +27,7 @@ func rank(s *fwk.Status) int {
 	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
 }
 
-// lack says what most of the nodes that a pod may use do not have for it.
+// lack returns the most common reason why the nodes that a pod may use refuse it.
 func (p *packer) lack(pod *corev1.Pod) Obstacle {
 	if pod.Spec.NodeName != "" {
 		return p.obstacle(pod, "preemption", "it is preempted, and nothing replaces it")

@@ -22,8 +22,8 @@ import (
 // sharedIP is the address that load balancers share. chosen: below those of the machines.
 const sharedIP = "10.0.0.10"
 
-// installKeepalived has a machine share the address with the others. The first one has it, if it is there. Debian's
-// unit has no Restart=.
+// installKeepalived has a machine share the address with the others. The first machine has the highest priority.
+// Debian's unit has no Restart=.
 func (c *Cluster) installKeepalived(h *host) {
 	c.dc.AddAddress(spec.SharedName, sharedIP)
 	lb := c.spec.LoadBalancer
@@ -44,7 +44,7 @@ func (c *Cluster) installKeepalived(h *host) {
 
 const checkScriptPath = "/etc/keepalived/check_apiserver.sh"
 
-// checkScript returns a script that asks what the one in kubeadm's ha-considerations.md asks.
+// checkScript returns a script that makes the same request as the one in kubeadm's ha-considerations.md.
 func (c *Cluster) checkScript() string {
 	return fmt.Sprintf("#!/bin/sh\n# Does any API server answer through this machine's haproxy?\n"+
 		"curl -sfk --max-time 2 -o /dev/null https://localhost:%d/healthz\n", c.spec.Port())

@@ -178,7 +178,7 @@ func (c *Compared) Differs() bool {
 	switch c.Unit {
 	case "count":
 		least = max(c.A.Value, c.B.Value) / 10
-	case "latency": // chosen: it matters which API server gets more of the requests, and that is chance
+	case "latency": // chosen: times vary by chance, depending on which API server gets more requests
 		least = max(c.A.Value, c.B.Value)/4 + time.Millisecond.Seconds()
 	}
 	return c.A.None != c.B.None || apart > least

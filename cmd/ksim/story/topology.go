@@ -84,7 +84,7 @@ func through(c *spec.Cluster) string {
 	case kind == spec.PerNode:
 		return "from outside; each worker asks all API servers through its own " + lb.Proxy
 	case kind == spec.DNS:
-		return "by one name; nothing takes a dead one out of the DNS"
+		return "by one name; a dead one stays in the DNS record"
 	case kind.Cloud():
 		return fmt.Sprintf("through the cloud's load balancer, which is assumed never to fail; it checks %s every %s "+
 			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), Span(lb.Inter),

@@ -35,7 +35,7 @@ type Decision struct {
 // usual is the topology that most decisions have in common, so that they share its runs.
 const usual = "stacked-3-two-balancers"
 
-// asked are the decisions. Two failures at the same time triple the runs and add less than a minute a year, so they
+// asked lists the decisions. Two failures at the same time triple the runs and add less than a minute a year, so they
 // are played only where the design is about them.
 var asked = []struct {
 	name, question, topologies, set string
@@ -57,8 +57,8 @@ var asked = []struct {
 // decisionBudget is the --budget of decisions. chosen: all of them together are recorded in less than ten minutes.
 const decisionBudget = 10 * time.Second
 
-// Decisions returns the decisions. It plays only the runs that a recording lacks, and returns one that has exactly the
-// runs that were needed.
+// Decisions returns the decisions. It plays only the runs that a recording lacks, and also returns a new recording
+// with exactly the runs that were needed.
 func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte) {
 	known, used := newResults(), map[string]json.RawMessage{}
 	if recording != nil {

@@ -27,7 +27,7 @@ func (o *Lose) Do(s *cli.Streams, targets []string) {
 	o.Run.Do(s, []string{"lose"})
 }
 
-// experiment writes a scenario for a real cluster, with the timeline that its runs lead to expect.
+// experiment writes a scenario for a real cluster, with the timeline that its runs predict.
 func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
@@ -48,7 +48,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
 	}
 	write := func(runs []*experiment.Recording) string {
 		timeline, err := experiment.Predict(in.Source, runs)
-		cli.Refuse(err != nil, "%s is no experiment: %v", in.Word, err)
+		cli.Refuse(err != nil, "%s cannot be an experiment: %v", in.Word, err)
 		document, err := experiment.Write(string(o.Experiment), runs, timeline)
 		cli.Refuse(err != nil, "%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
 		return document
@@ -82,7 +82,7 @@ func (o *Verify) Do(s *cli.Streams, words []string) {
 		return data
 	}
 	inputs := slices.Concat(o.Filename, words[1:])
-	cli.Refuse(len(inputs) == 0, "ksim verify: want what was observed, as -f events.json probes.log")
+	cli.Refuse(len(inputs) == 0, "ksim verify: want what was observed, as in -f events.json probes.log")
 	hints := experiment.Hints{Until: o.Until, Machines: map[string]string{}}
 	for _, pair := range o.Machine {
 		name, real, _ := strings.Cut(pair, "=")

@@ -207,7 +207,7 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 		"seconds.\n\nTo see the first of the runs:\n  %s", layout.Whole(columns[0].Run))
 }
 
-// firstCrossings returns each topic of guidance as the first column that crosses it has it, and those columns.
+// firstCrossings returns the first crossing of each topic of guidance, and the column in which it was found.
 func firstCrossings(columns []*column) (crossings []scenarios.Crossing, where []*column) {
 	for _, c := range columns {
 		for _, g := range c.Guidance {

@@ -171,7 +171,7 @@ func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*wh
 	return cases
 }
 
-// command returns the command that shows an event, and so much time after it.
+// command returns the command that plays an event, and goes on for look after it.
 func (o *Whatif) command(e whatif.Event, look time.Duration) string {
 	set := []string{e.Set + "=" + e.To}
 	if e.Add != "" {

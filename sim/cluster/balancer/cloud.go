@@ -19,13 +19,13 @@ type Cloud struct {
 	IP        string
 	FailsOpen bool // if no target is healthy, all get connections
 	Resets    bool // it resets the connections to a target that becomes unhealthy
-	// What a target gets that calls the balancer. With neither, it is treated as any other client.
+	// These say what happens when a target calls the balancer. With neither, it is treated as any other client.
 	HairpinFails  bool // no answer, if the connection comes back to itself
 	HairpinItself bool // its own server, healthy or not
 }
 
 // Start has the network steer the connections to the balancer's address. The process is the cloud's own. All targets
-// count as healthy, and are checked once the result has been called.
+// count as healthy, and the checks begin when the returned function is called.
 func (c *Cloud) Start(p *hardware.Process) (check func()) {
 	dc, random := p.Machine().Datacenter(), p.Kernel().Rand("cloud balancer")
 	b := newBalancer(p, &c.Config, policy{punctual: true, failsOpen: c.FailsOpen})

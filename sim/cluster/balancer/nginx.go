@@ -105,8 +105,8 @@ func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, e
 	return b, err
 }
 
-// dialled notes the outcome of a connection to the server, in a balancer that goes by that. An only server is never
-// skipped.
+// dialled notes the outcome of a connection to the server, if the policy skips servers that have failed. If there is
+// only one server, it is never skipped.
 func (s *server) dialled(err error) {
 	b := s.balancer
 	if b.skip == 0 || len(b.servers) == 1 {

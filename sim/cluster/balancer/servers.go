@@ -37,7 +37,7 @@ type server struct {
 	up       bool
 	sessions int
 	retry    sim.Time    // with policy.skip: when it is tried again though it is down
-	told     sim.EventID // that it became what it is
+	told     sim.EventID // the event of its last change between up and down
 	streak   int         // of checks that contradict up
 	check    *hardware.Transport
 	began    sim.Time // the last check
@@ -171,7 +171,7 @@ func (b *balancer) countUp() int {
 	return n
 }
 
-// silence is why a server may not have answered since then.
+// silence returns the event that may explain why a server has not answered since that time.
 func (b *balancer) silence(since sim.Time) sim.EventID {
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
@@ -183,7 +183,7 @@ func (b *balancer) silence(since sim.Time) sim.EventID {
 	return 0
 }
 
-// lost is why there is no server: that the last one went DOWN.
+// lost returns the event in which the last server went DOWN.
 func (b *balancer) lost() sim.EventID {
 	last := sim.EventID(0)
 	for _, s := range b.servers {

@@ -10,7 +10,7 @@ type session struct {
 	balancer *balancer
 	client   *hardware.Conn
 	server   *hardware.Conn
-	to       *server // that counts it; nil: none does
+	to       *server // the server whose sessions include it; nil: none
 	tries    int
 	idle     sim.Timer
 }
@@ -74,8 +74,8 @@ func (s *session) join(conn *hardware.Conn) {
 	}
 }
 
-// Run closes the session when neither side has sent anything for the idle time-out. It runs once an idle time-out, not
-// once a message.
+// Run closes the session when neither side has sent anything for the idle time-out. It runs once per idle time-out, not
+// once per message.
 func (s *session) Run() {
 	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
 	last := max(s.client.Received(), s.server.Received())

@@ -37,7 +37,7 @@ func (s *Script) text() string {
 		s.Name, s.Command, s.Interval/time.Second, s.Weight, s.Fall, s.Rise)
 }
 
-// set takes in one setting of the script. What is wrong with it is returned, and it keeps its default.
+// set reads one setting of the script. For a bad value it returns a complaint, and the setting keeps its default.
 func (s *Script) set(words []string) (complaint string) {
 	value := strings.Join(words[1:], " ")
 	n, err := strconv.Atoi(value)

@@ -104,7 +104,7 @@ func (i *instance) lead(proc *sim.Proc) {
 	}
 }
 
-// announce tells all machines again who has the address (gratuitous ARP). That changes nothing while nothing happens.
+// announce repeats the gratuitous ARP for the address. The repetitions are skipped while the cluster is idle.
 func (i *instance) announce() {
 	m := i.process.Machine()
 	m.Announce(i.config.Address)
@@ -137,7 +137,7 @@ func (i *instance) shutDown(why string) {
 	i.elector.Stop(func() { i.process.Exit(0, "stopped") })
 }
 
-// tell puts into the trace what becomes of the address. All that follows has this cause.
+// tell records in the trace that the address was taken or dropped. That event is the cause of the following ones.
 func (i *instance) tell(reason, message string) {
 	p := i.process
 	p.Kernel().Because(p.Scope().Emit(sim.Event{Level: sim.Story, Reason: reason, Object: "machine/" + p.Machine().Name,
