@@ -85,6 +85,9 @@ func (w *writer) check(r *Recording) {
 		if len(c.args) == 2 && c.args[0] == "ssh" {
 			w.refuse(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
 		}
+		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.Admin {
+			w.checkHost(c.step, c.args[1])
+		}
 		if c.fault == "" {
 			continue
 		}
@@ -111,6 +114,13 @@ func (w *writer) check(r *Recording) {
 			add(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
 				scenarios.Duration(f.Length))
 		}
+	}
+}
+
+// checkHost refuses a word that the script's ssh would not find among the machines, such as the shared address.
+func (w *writer) checkHost(step int, name string) {
+	if !slices.ContainsFunc(w.scenario.Spec.Machines(), func(m spec.Machine) bool { return m.Name == name }) {
+		w.refuse(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
 	}
 }
 
@@ -200,6 +210,7 @@ func (w *writer) steps() string {
 		fmt.Fprintf(&plan, "%6s  %s\n", scenarios.Clock(result.T.Round(time.Second)),
 			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
 		if s.On != "" && s.On != spec.Admin {
+			w.checkHost(i, s.On)
 			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.On, hereDocument(body))
 		}
 		if s.Exit.Any {
@@ -234,5 +245,6 @@ func (w *writer) probeLines() string {
 	if text == "" {
 		return "probes() { :; }\n\n"
 	}
-	return "# If a probe's machine cannot reach the address of a Service, enter another URL.\nprobes() {\n" + text + "}\n\n"
+	const advice = "# If a probe's machine cannot reach the address of a Service, enter another URL.\n"
+	return advice + "probes() {\n" + text + "}\n\n"
 }
