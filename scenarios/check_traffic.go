@@ -107,6 +107,10 @@ func (c *checker) checkTraffic() {
 		if t.Timeout != nil && *t.Timeout == 0 {
 			c.wrong(t.Timeout, "timeout: 0, want more than 0")
 		}
+		if length := c.Scenario.Duration; length != nil && t.Begins > *length {
+			c.wrong(&t.Begins, "begins: %s, but the run ends at %s, so the probe would send nothing", Duration(t.Begins),
+				Duration(*length))
+		}
 	}
 }
 

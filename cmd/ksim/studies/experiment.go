@@ -22,6 +22,8 @@ type Lose struct{ Run }
 // Do runs the scenario lose with the targets.
 func (o *Lose) Do(s *cli.Streams, targets []string) {
 	if len(targets) > 0 {
+		cli.Refuse(slices.ContainsFunc(o.Set, func(set string) bool { return strings.HasPrefix(set, "fail=") }),
+			"--set fail: the targets already say what fails; give only one of the two")
 		o.Set = append(o.Set, "fail="+strings.Join(targets, " "))
 	}
 	o.Run.Do(s, []string{"lose"})
