@@ -168,6 +168,13 @@ func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
 	assert.NotContains(t, script, "probe: beats")
 }
 
+func TestSSHToTheSharedAddressIsRefused(t *testing.T) {
+	t.Parallel()
+	_, err := written(t, Shell, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
+  steps: [{run: fault crash worker-1; ssh lb hostname}]}`)
+	assert.ErrorContains(t, err, "ssh lb: in the script")
+}
+
 func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ format, step, said string }{
@@ -176,7 +183,6 @@ func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 		{Shell, `{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
 		{Shell, `{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
 		{Shell, `{run: fault crash worker-1; wait 1s}`, "wait TIME"},
-		{Shell, `{run: fault crash worker-1; ssh 10.0.0.11 hostname}`, "must be the name of a machine"},
 		{ChaosMesh, `{run: kubectl cordon worker-1}`, "this has kubectl"},
 		{ChaosMesh, `{run: fault crash $(echo worker-1)}`, "depends on the state of the cluster"},
 		{Litmus, `{run: fault crash etcd/leader}`, "Litmus cannot look for etcd/leader"},
