@@ -10,15 +10,12 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Times counts how long requests took, to three significant digits. The zero value is empty.
-type Times struct {
-	buckets []bucket // shortest first
-	count   int
-}
+// Times counts how long requests took, to three significant digits. The shortest time comes first.
+type Times []bucket
 
 type bucket struct {
-	took  time.Duration
-	count int
+	Took  time.Duration
+	Count int
 }
 
 // Add counts one request.
@@ -32,27 +29,30 @@ func (t *Times) Add(took time.Duration) {
 
 // Merge adds all the requests of another count, for percentiles over several runs.
 func (t *Times) Merge(other Times) {
-	for _, b := range other.buckets {
+	for _, b := range other {
 		t.add(b)
 	}
 }
 
 func (t *Times) add(b bucket) {
-	i, found := slices.BinarySearchFunc(t.buckets, b, func(a, b bucket) int { return cmp.Compare(a.took, b.took) })
+	i, found := slices.BinarySearchFunc(*t, b, func(a, b bucket) int { return cmp.Compare(a.Took, b.Took) })
 	if !found {
-		t.buckets = slices.Insert(t.buckets, i, bucket{took: b.took})
+		*t = slices.Insert(*t, i, bucket{Took: b.Took})
 	}
-	t.buckets[i].count += b.count
-	t.count += b.count
+	(*t)[i].Count += b.Count
 }
 
 // Percentile returns the time within which that many percent of the requests were answered (by nearest rank). 100 gives
 // the longest time. Without requests it is 0.
 func (t Times) Percentile(percent int) time.Duration {
-	slower := t.count * (100 - percent) / 100
-	for _, b := range slices.Backward(t.buckets) {
-		if slower -= b.count; slower < 0 {
-			return b.took
+	all := 0
+	for _, b := range t {
+		all += b.Count
+	}
+	slower := all * (100 - percent) / 100
+	for _, b := range slices.Backward(t) {
+		if slower -= b.Count; slower < 0 {
+			return b.Took
 		}
 	}
 	return 0

@@ -62,7 +62,8 @@ func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 	}
 	s, err := parseCluster("network: {betweenZones: 10ms}", Param{"network.betweenZones.p99", "40ms"})
 	require.NoError(t, err)
-	assert.Equal(t, []time.Duration{10 * ms, 40 * ms}, []time.Duration{s.Spec.Network.BetweenZones, s.Spec.Network.BetweenZonesP99})
+	assert.Equal(t, []time.Duration{10 * ms, 40 * ms},
+		[]time.Duration{s.Spec.Network.BetweenZones, s.Spec.Network.BetweenZonesP99})
 
 	for fields, says := range map[string]string{ // any order: each by itself
 		"disk: {fsync: 5ms, p99: 2ms}":                            "want at least the median of fsync, 5ms",

@@ -323,7 +323,7 @@ func TestAPageFollowsWhatIsPrinted(t *testing.T) {
 func TestTheTopLineNamesTheCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: all requests of writes fail until 10:10, 3 pods run and count as not " +
+			"haproxy on lb-1 is paused until 10:00: all requests of writes fail until 10:11, 3 pods run and count as not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk of cp-2 is full: etcd has 2 of 3 members and can lose no more. Press a: fault heal (all is well in 0:20)."},

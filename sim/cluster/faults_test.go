@@ -35,15 +35,15 @@ func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
 func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
 	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	m := c.Machine("cp-1")
-	was := m.Disk().Fsync()
+	was := m.Disk().LongestSync()
 	require.NoError(t, c.faults.SlowDisk("cp-1", time.Second, 0))
 	require.NoError(t, c.faults.FullDisk("cp-1"))
 	require.NoError(t, c.faults.SkewClock("cp-1", time.Hour))
-	require.Equal(t, time.Second, m.Disk().Fsync())
+	require.Equal(t, time.Second, m.Disk().LongestSync())
 	require.True(t, m.Disk().Full())
 	require.Equal(t, time.Hour, m.Clock().SkewNow())
 	require.NoError(t, c.faults.Heal([]string{"cp-1"}))
-	require.Equal(t, was, m.Disk().Fsync())
+	require.Equal(t, was, m.Disk().LongestSync())
 	require.False(t, m.Disk().Full())
 	require.Zero(t, m.Clock().SkewNow())
 }

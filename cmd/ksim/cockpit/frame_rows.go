@@ -178,7 +178,7 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 			return rankControl, noMember, noMember
 		}
 		does := map[bool]string{true: "LEADER", false: m.Role}[m.Name == f.etcd.Leader]
-		wide = fmt.Sprintf("etcd %-8s  term %d  commit %d", does, m.Term, m.Commit)
+		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", does, m.Term, m.Commit)
 		if f.etcd.Leader == "" {
 			is = "no leader"
 		}
