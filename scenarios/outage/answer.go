@@ -101,7 +101,7 @@ func (r *Review) verdict(findings []Finding) string {
 	if has, least := slices.MinFunc(favoured, machines), slices.MinFunc(others, machines); has.Machines > least.Machines {
 		said += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
 	}
-	return said + ". The reason: " + strings.Join(drawbacks, "; ") + "."
+	return said + ". They show " + strings.Join(drawbacks, "; ") + "."
 }
 
 func names(results []*Result) (all []string) {
@@ -134,7 +134,8 @@ func (r *Review) minutes(p Promise) Finding {
 		turns = cmp.Or(turns, c.Turns)
 	}
 	forms := map[Verdict]string{Fewer: " That is less than %s.", Same: " That is about the same as %s.",
-		Open: " These runs cannot tell it apart from %s.", turned: " Against %s, the order is open: "}
+		Open:   " These runs cannot tell whether that is less than %s.",
+		turned: " Against %s, the order is open: "}
 	for _, v := range []Verdict{Fewer, Same, Open, turned} {
 		if others[v] != nil {
 			f.Text += fmt.Sprintf(forms[v], listed(others[v], "and"))

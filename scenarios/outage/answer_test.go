@@ -57,7 +57,7 @@ func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
 
 	r = review(5, 15)
 	assert.Equal(t, Fewer, r.Compared[0].Says)
-	assert.Equal(t, "The runs favour "+stacked+". The reason: more minutes without API writes in "+external+".",
+	assert.Equal(t, "The runs favour "+stacked+". They show more minutes without API writes in "+external+".",
 		r.Answer.Verdict)
 }
 
