@@ -46,4 +46,10 @@ questions:
     choices: [none, about one in a hundred, about three in a hundred, more than one in ten]
     answer: 4
     shown: then more than one write in ten does
+    at: 59s
+    holds:
+      - traffic["writes"].late == 0
+      - traffic["writes"].late > 0 && 50 * traffic["writes"].late <= traffic["writes"].ok
+      - 50 * traffic["writes"].late > traffic["writes"].ok && 10 * traffic["writes"].late <= traffic["writes"].ok
+      - 10 * traffic["writes"].late > traffic["writes"].ok
     because: A busy etcd syncs all the time, and every request that arrives during a stall has to wait for it.

@@ -68,4 +68,10 @@ questions:
     choices: [100 ms, 150 ms, 200 ms, 400 ms]
     answer: 3
     shown: with the leader elsewhere it takes two
+    at: 39s
+    holds:
+      - traffic["writes"].p50 < duration("125ms")
+      - traffic["writes"].p50 >= duration("125ms") && traffic["writes"].p50 < duration("175ms")
+      - traffic["writes"].p50 >= duration("175ms") && traffic["writes"].p50 < duration("300ms")
+      - traffic["writes"].p50 >= duration("300ms")
     because: The write travels to the leader, the leader waits for one other member, and the confirmation travels back.

@@ -57,11 +57,11 @@ steps:
 
 expect:
   - name: many writes are complete that etcd-3 does not have yet
-    eventually: etcd.members["etcd-1"].applied - etcd.members["etcd-3"].applied > 5
+    eventually: '"etcdctl" in machines["admin"].processes && etcd.members["etcd-1"].applied - etcd.members["etcd-3"].applied > 5'
     between: [30s, 31s]
   - name: it soon has them, too
-    at: 35s
-    that: etcd.members["etcd-1"].applied - etcd.members["etcd-3"].applied < 5
+    eventually: t > duration("31s") && etcd.members["etcd-3"].applied == etcd.members["etcd-1"].applied
+    between: [31s, 39s]
     steady: true
   - name: etcd-1 remains the leader
     always: etcd.leader == "etcd-1"
