@@ -21,7 +21,7 @@ func typed(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) 
 	done := false
 	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
 		client := c.Client(process, controlplane.ClientConfig{Server: "https://" + c.spec.Endpoint(),
-			User: "kubernetes-admin",
+			User:      "kubernetes-admin",
 			UserAgent: "kubectl/v1.36.0"})
 		process.Go("kubectl", func(p *sim.Proc) {
 			what(p, client)
