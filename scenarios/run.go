@@ -360,6 +360,7 @@ func (r *Run) result(end time.Duration) *Result {
 		Expectations: []ExpectationResult{},
 		Traffic:      []TrafficResult{},
 		Events:       []EventResult{},
+		Guidance:     Guidance(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
 	}
 	if !r.options.Quiet {
@@ -402,7 +403,6 @@ func (r *Run) Finish() *Result {
 	for _, p := range r.probes {
 		result.Traffic = append(result.Traffic, p.result(end, p.met.finish(end)))
 	}
-	result.Guidance = Guidance(r.Scenario.Spec)
 	return result
 }
 

@@ -398,15 +398,21 @@ func (s *Server) advanceTicks(n int) {
 	s.advance()
 }
 
+// publishPause is the least time between two attempts to publish. chosen.
+const publishPause = 100 * time.Millisecond
+
 // publish makes the member known through raft; clients are served once that is applied.
 func (s *Server) publish() {
 	attributes := &memberAttributes{s.id, s.config.Name, s.config.AdvertiseClientURLs}
+	began := s.kernel.Now()
 	s.propose(attributes, answerFunc(func(_ any, err error) {
 		if err != nil {
 			s.log.warn("etcdserver/server.go:1844", "failed to publish local member to cluster through raft",
 				"local-member-id", logline.ID(s.id), "local-member-attributes", s.attributes(), "publish-timeout",
 				s.config.requestTimeout(), "error", err.Error())
-			s.scope.After(0, "publish", s.publish)
+			// etcd tries again at once. Some refusals take no time, as that of a leader that hands its lead over, and
+			// virtual time would stand still without a pause.
+			s.scope.After(max(publishPause-s.kernel.Now().Sub(began), 0), "publish", s.publish)
 			return
 		}
 		s.log.info("etcdserver/server.go:1834", "published local member to cluster through raft", "local-member-id",
