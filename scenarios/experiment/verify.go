@@ -99,6 +99,14 @@ func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
 		c.Notes = append(c.Notes, "The files have none of the events that a timeline can name. Check that they were "+
 			"collected from all namespaces, and within an hour: the API server deletes older events.")
 	}
+	var last time.Time
+	for _, s := range o.events {
+		last = later(last, s.times[len(s.times)-1])
+	}
+	if gap := c.TimeZero.Sub(last); !empty && gap > resolution {
+		add(&c.Notes, "The last event that a timeline can name is %s older than time zero. Check the time zone of "+
+			"time zero, and that the events were collected after the experiment.", scenarios.Duration(gap.Round(resolution)))
+	}
 	return &c.Report, nil
 }
 

@@ -106,6 +106,13 @@ func TestAnEmptyListOfEventsProvesNothing(t *testing.T) {
 	assert.ErrorContains(t, err, "nothing can be checked")
 }
 
+func TestATimeZeroAfterAllEventsGetsANote(t *testing.T) {
+	lost := event(50, "NodeNotReady", "Node/worker-1")
+	assert.Contains(t, fmt.Sprint(verified(t, byHand, Hints{Start: nine.Add(2 * time.Hour)}, lost).Notes),
+		"is 1h59m10s older than time zero")
+	assert.Empty(t, verified(t, byHand, Hints{Start: nine}, lost).Notes)
+}
+
 func TestEveryFormOfEventsIsRead(t *testing.T) {
 	lost := event(50, "NodeNotReady", "Node/worker-1")
 	for _, text := range []string{
