@@ -1,7 +1,9 @@
 package scenarios
 
 import (
+	"cmp"
 	"reflect"
+	"slices"
 	"time"
 
 	"ksim/scenarios/source"
@@ -48,12 +50,27 @@ func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
 	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.BetweenZones.P99 != nil) {
 		c.wrong(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
 	}
+	c.checkDistances(net, s)
 	s.Load = spec.Load{Nodes: or(in.Load.Nodes, 0), Writes: or(in.Load.Writes, 0)}
 	if nodes := s.Load.Nodes; in.Load.Nodes != nil && (nodes < s.Nodes() || nodes > maxWorkers) {
 		c.wrong(in.Load.Nodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.Nodes(), maxWorkers)
 	}
 	if s.Load.Writes < 0 || s.Load.Writes > maxLoad {
 		c.wrong(in.Load.Writes, "writes: %d, want 0 to %d a second", s.Load.Writes, maxLoad)
+	}
+}
+
+// checkDistances warns of a time that does not count where its author probably expects it.
+func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
+	all, n := s.Machines(), s.Network
+	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
+	switch between := cmp.Or(net.BetweenZones.P50, net.BetweenZones.P99); {
+	case !zoned && between != nil && (n.BetweenZones > defaultZoneDelay || n.BetweenZonesP99 > 0):
+		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
+			"set latency")
+	case zoned && between == nil && n.Latency > n.BetweenZones:
+		c.warn(net.Latency.P50, 0, "latency: it counts only inside a zone, and the zones stay %s apart; set "+
+			"betweenZones, too", Duration(n.BetweenZones))
 	}
 }
 

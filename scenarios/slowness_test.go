@@ -77,3 +77,31 @@ func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 		assert.ErrorContains(t, err, says, fields)
 	}
 }
+
+func TestADistanceThatDoesNotCountGetsAWarning(t *testing.T) {
+	for fields, want := range map[string]string{ // any order: each by itself
+		"network: {betweenZones: 40ms}":                               "betweenZones: it has no effect",
+		"network: {betweenZones: {p99: 40ms}}":                        "betweenZones: it has no effect",
+		"zones: [a, b], network: {latency: 20ms}":                     "the zones stay 1ms apart",
+		"zones: [a, b], network: {latency: 20ms, betweenZones: 20ms}": "",
+		"network: {latency: 20ms, betweenZones: 1ms}":                 "",
+	} {
+		s, err := Parse(Source{Name: "x.yaml", Data: []byte("ksim: 1\nname: x\ncluster: {" + fields + "}\n")})
+		require.NoError(t, err)
+		if want == "" {
+			assert.Empty(t, s.Warnings, fields)
+		} else if assert.Len(t, s.Warnings, 1, fields) {
+			assert.Contains(t, s.Warnings[0].Message, want)
+		}
+	}
+}
+
+// A round trip takes as long as the election timeout. A leader refuses to publish itself while it hands its lead over,
+// and its attempts must not stop virtual time.
+func TestZonesTooFarApartEndWithGuidance(t *testing.T) {
+	s, err := parseCluster("workers: 1, network: {betweenZones: 500ms}")
+	require.NoError(t, err)
+	_, r, err := Play(s, Options{})
+	require.NoError(t, err)
+	assert.Len(t, r.Guidance, 3)
+}
