@@ -398,7 +398,7 @@ func (s *Server) advanceTicks(n int) {
 	s.advance()
 }
 
-// publishPause is the least time between two attempts to publish. chosen.
+// publishPause follows an attempt to publish that was refused at once. chosen.
 const publishPause = 100 * time.Millisecond
 
 // publish makes the member known through raft; clients are served once that is applied.
@@ -412,7 +412,11 @@ func (s *Server) publish() {
 				s.config.requestTimeout(), "error", err.Error())
 			// etcd tries again at once. Some refusals take no time, as that of a leader that hands its lead over, and
 			// virtual time would stand still without a pause.
-			s.scope.After(max(publishPause-s.kernel.Now().Sub(began), 0), "publish", s.publish)
+			var pause time.Duration
+			if s.kernel.Now() == began {
+				pause = publishPause
+			}
+			s.scope.After(pause, "publish", s.publish)
 			return
 		}
 		s.log.info("etcdserver/server.go:1834", "published local member to cluster through raft", "local-member-id",
