@@ -50,4 +50,5 @@ func (s *standby) saw(le *LeaderElector, now *lockState) {
 	if s.looked > 0 && now.written > le.seenBy && written <= s.looked {
 		le.observedAt = s.looked
 	}
+	s.looked = 0 // later changes were written after this look
 }

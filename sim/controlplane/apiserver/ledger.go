@@ -33,6 +33,7 @@ type intent struct {
 	by   *request
 	next *intent // of the same key
 	txn  writeTxn
+	sent sim.Time
 }
 
 // newFamily makes what the API servers of a simulation share.
@@ -74,6 +75,7 @@ func familyOf(k *sim.Kernel) *family {
 // by its watch, tells the trace: otherwise who acts on a watch event could have no cause, because events may overtake
 // the answer to the writer, and a write whose answer was lost would have none for ever.
 func (f *family) begin(in *intent) {
+	in.sent = f.kernel.Now()
 	last := f.intents[in.name]
 	if last == nil {
 		f.intents[in.name] = in
@@ -112,9 +114,10 @@ func (f *family) drop(key string, first *intent, gone func(*intent) bool) {
 }
 
 // wrote tells the trace that a write made that revision, unless that is known; it returns the trace event.
+// An event that is older than the write made the same revision before etcd was restored.
 func (f *family) wrote(in *intent, revision int64) sim.EventID {
 	f.end(in)
-	if id := f.kernel.Trace().WriteOf(revision); id != 0 {
+	if id := f.kernel.Trace().WriteOf(revision); id != 0 && f.kernel.Trace().Event(id).T >= in.sent {
 		return id
 	}
 	id := f.kernel.Root().Emit(in.by.traceEvent(&in.write))
