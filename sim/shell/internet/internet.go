@@ -22,7 +22,7 @@ var places = [...]struct{ file, url string }{
 // Manifest returns the manifest at a URL; ok is false if ksim has none.
 func Manifest(url string) (text []byte, ok bool) {
 	for _, place := range places {
-		if strings.HasPrefix(url, "http") && regexp.MustCompile(`^https?://(` + place.url + `)$`).MatchString(url) {
+		if strings.HasPrefix(url, "http") && regexp.MustCompile(`^https?://(`+place.url+`)$`).MatchString(url) {
 			text, err := files.ReadFile(place.file)
 			return text, err == nil
 		}
