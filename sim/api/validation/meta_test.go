@@ -1,0 +1,34 @@
+package validation
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+func TestTheShortcutForEventsFindsWhatTheLibraryFinds(t *testing.T) {
+	all := []metav1.ObjectMeta{
+		{Namespace: "a"}, {Namespace: "a", Name: "E"}, {Namespace: "a", Name: "e", GenerateName: "E"},
+		{Namespace: "a", Name: "e", Generation: -1},
+		{Namespace: "a", Name: "e", Labels: map[string]string{"a b": ""}},
+		{Namespace: "a", Name: "e", Annotations: map[string]string{"a b": ""}},
+		{Namespace: "a", Name: "e", Finalizers: []string{"a b"}},
+		{Namespace: "a", Name: "e", OwnerReferences: []metav1.OwnerReference{{}}},
+		{Namespace: "a", Name: "e", ManagedFields: []metav1.ManagedFieldsEntry{{}}},
+	}
+	for _, namespace := range []string{"a", "", "a.b", "A", "a-", strings.Repeat("a", 64)} {
+		all = append(all, metav1.ObjectMeta{Namespace: namespace, Name: "e"})
+	}
+	for _, meta := range all {
+		event, f := &corev1.Event{ObjectMeta: meta}, &found{}
+		f.meta(event, subdomainName)
+		want := apivalidation.ValidateObjectMetaAccessor(event, true, apivalidation.NameIsDNSSubdomain,
+			field.NewPath("metadata"))
+		assert.Equal(t, want.ToAggregate(), f.list.ToAggregate(), "%+v", meta)
+	}
+}
