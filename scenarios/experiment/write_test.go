@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"ksim/sim/shell"
+	"ksim/sim/thorough"
 )
 
 func written(t *testing.T, format, scenario string) (string, error) {
@@ -86,6 +87,7 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 }
 
 func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
+	thorough.Skip(t)
 	t.Parallel()
 	script, err := written(t, Shell, everyFault(t))
 	require.NoError(t, err)

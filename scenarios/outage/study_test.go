@@ -74,6 +74,7 @@ func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 // Writes need a majority of the etcd members. With 1 to 7 members, runs lose them exactly when fewer are left. The
 // minutes that follow are those of the binomial distribution.
 func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
+	thorough.Skip(t)
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
 	down := rates.Machine.Part("").Down()
