@@ -257,9 +257,9 @@ func (s *source) packageOf(e ast.Expr) string {
 // layers, lowest first: a package may import what stands on a line above its own, or beside it.
 var layers = []string{
 	"sim", "sim/hardware", "sim/userland", "sim/api", "sim/raft", "sim/controlplane", "sim/cluster", "sim/shell",
-	"scenarios",
+	"sim/outside", "scenarios",
 	"cmd/ksim/memory", "cmd/ksim/files", "cmd/ksim/fence",
-	"docs", "cmd/ksim/story", "cmd/ksim/pages", "cmd/ksim/session", "cmd/ksim/cli",
+	"docs", "cmd/ksim/story", "cmd/ksim/pages", "cmd/ksim/session", "cmd/ksim/serve", "cmd/ksim/cli",
 	"cmd/ksim/studies", "cmd/ksim/grading", "cmd/ksim/prompt", "cmd/ksim/cockpit", "cmd/ksim/site", "cmd/ksim/engine",
 	"cmd/ksim",
 }

@@ -163,6 +163,9 @@ func (t *Transport) Stream(addr string, req any, on func(msg any), ended func(er
 	return x
 }
 
+// Adopt uses a connection that the process has made itself for the requests to that address.
+func (t *Transport) Adopt(addr string, conn *Conn) { t.host(addr).adopt(conn) }
+
 // Close closes all connections; what is under way ends with ErrClosed.
 func (t *Transport) Close() {
 	t.first.close()
