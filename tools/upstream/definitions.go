@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"go/ast"
@@ -42,29 +43,41 @@ type declarations struct {
 // constant is a value of a type. Its text is that of the constant named source, which may be itself.
 type constant struct{ source, comment string }
 
-// structure is a struct with the file that declares it.
+// structure is a struct with its comment and the file that declares it.
 type structure struct {
 	*ast.StructType
+	doc  *ast.CommentGroup
 	file *ast.File
+}
+
+// declarationsOf reads the types in folders that have a folder for each group, as k8s.io/api has.
+func declarationsOf(folders ...fs.FS) (*declarations, error) {
+	d := &declarations{map[string]structure{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
+	for _, folder := range folders {
+		names, _ := fs.Glob(folder, "*/v*/types*.go") // the pattern is valid
+		if len(names) == 0 {
+			return nil, fmt.Errorf("there are no types in %v", folder)
+		}
+		for _, name := range names {
+			text, err := fs.ReadFile(folder, name)
+			if err != nil {
+				return nil, err
+			}
+			file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
+			if err != nil {
+				return nil, err
+			}
+			d.collect(path.Dir(name), file)
+		}
+	}
+	return d, nil
 }
 
 // definitions returns the file definitions.json for a version of k8s.io/api.
 func definitions(module fs.FS) (string, error) {
-	d := &declarations{map[string]structure{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
-	names, _ := fs.Glob(module, "*/v*/types*.go") // the pattern is valid
-	for _, name := range names {
-		text, err := fs.ReadFile(module, name)
-		if err != nil {
-			return "", err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
-		if err != nil {
-			return "", err
-		}
-		d.collect(path.Dir(name), file)
-	}
-	if len(d.structs) == 0 {
-		return "", fmt.Errorf("k8s.io/api has no types in %v", module)
+	d, err := declarationsOf(module)
+	if err != nil {
+		return "", err
 	}
 	all := map[string]definition{}
 	for name := range d.structs { // any order: fills a map
@@ -77,7 +90,7 @@ func definitions(module fs.FS) (string, error) {
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", " ")
-	err := encoder.Encode(all)
+	err = encoder.Encode(all)
 	return b.String(), err
 }
 
@@ -93,7 +106,7 @@ func (d *declarations) collect(pkg string, file *ast.File) {
 				name := pkg + "." + spec.Name.Name
 				d.enums[name] = marked(group.Doc, "enum") || marked(spec.Doc, "enum")
 				if s, ok := spec.Type.(*ast.StructType); ok {
-					d.structs[name] = structure{s, file}
+					d.structs[name] = structure{s, cmp.Or(spec.Doc, group.Doc), file}
 				}
 			case *ast.ValueSpec:
 				d.collectValue(pkg, file, spec)

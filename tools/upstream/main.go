@@ -68,7 +68,7 @@ func run(out io.Writer, root, version string, c checkouts) error {
 	if err != nil {
 		return err
 	}
-	types, err := p.typesFolder()
+	types, err := p.typesFolders()
 	if err != nil {
 		return err
 	}

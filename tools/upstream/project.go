@@ -22,6 +22,7 @@ const (
 	laterFieldsFile = "sim/api/fields/later.txt"
 	usageFolder     = "sim/shell/kubectl/usage/"
 	definitionsFile = "sim/shell/kubectl/explain/definitions.json"
+	markersFile     = "sim/api/markers/markers.txt"
 	kubeletFile     = "sim/cluster/kubelet/configfile/v1beta1/types.go"
 )
 
@@ -64,14 +65,19 @@ func (p *project) number(file, pattern string) (int, error) {
 	return strconv.Atoi(string(found[1]))
 }
 
-// typesFolder returns where the version of k8s.io/api is that ksim imports.
-func (p *project) typesFolder() (string, error) {
-	out, err := goCommand(p.root, nil, "list", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1")
-	return strings.TrimSpace(string(out)), err
+// modules are the folders of k8s.io/api and k8s.io/apimachinery.
+type modules struct{ api, machinery string }
+
+// typesFolders returns where the versions of these modules are that ksim imports.
+func (p *project) typesFolders() (modules, error) {
+	out, err := goCommand(p.root, nil, "list", "-f", "{{.Module.Dir}}", "k8s.io/api/core/v1",
+		"k8s.io/apimachinery/pkg/apis/meta/v1")
+	api, machinery, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	return modules{api, machinery}, err
 }
 
-// update writes the generated files, and then the report. types is the folder of k8s.io/api.
-func (p *project) update(out io.Writer, r release, found *reading, types string, c checkouts) error {
+// update writes the generated files, and then the report.
+func (p *project) update(out io.Writer, r release, found *reading, types modules, c checkouts) error {
 	files, err := p.generate(r, found, types)
 	if err != nil {
 		return err
@@ -98,12 +104,16 @@ func (p *project) update(out io.Writer, r release, found *reading, types string,
 }
 
 // generate returns the contents of the generated files, by name.
-func (p *project) generate(r release, found *reading, types string) (map[string]string, error) {
-	explained, err := definitions(os.DirFS(types))
+func (p *project) generate(r release, found *reading, types modules) (map[string]string, error) {
+	explained, err := definitions(os.DirFS(types.api))
 	if err != nil {
 		return nil, err
 	}
-	files := map[string]string{definitionsFile: explained}
+	marked, err := markers(os.DirFS(types.api), os.DirFS(types.machinery))
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]string{definitionsFile: explained, markersFile: marked}
 	if r.minor >= p.known.newest {
 		offered := commandFacts(found.Commands)
 		if found.Commands == "" { // what is known of kubectl stays

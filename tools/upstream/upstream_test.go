@@ -65,24 +65,25 @@ type Port struct {
 }
 `
 
-func smallProject(t *testing.T) (root, types string) {
+func smallProject(t *testing.T) (root string, types modules) {
 	t.Helper()
 	before := &history{}
 	before.add(37, map[string]string{"kind a/v1beta1 Old": "", "field core/v1.Port port": "", "gate Fast": "beta, off",
 		"command kubectl get": "", "flag kubectl get --old": "bool, default false"})
 	return folder(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", knownFile, before.String(),
-			laterFieldsFile, "", usageFolder+"help.json", "old", definitionsFile, "", kubeletFile, "",
+			laterFieldsFile, "", usageFolder+"help.json", "old", definitionsFile, "", markersFile, "", kubeletFile, "",
 			"docs/a.md", "First.\nFrom v1.11 to v1.37.\n",
 			"sim/a.go", "// Models a (pkg/a/a.go and\n// pkg/same, pkg/gone.go, v1.36).\n\n// Not pkg/other.go.\n",
 			"sim/b.go", "// Models b (client-go tools/b.go, v0.36).\n"),
-		folder(t, "core/v1/types.go", strings.ReplaceAll(someTypes, "'", "`"))
+		modules{folder(t, "core/v1/types.go", strings.ReplaceAll(someTypes, "'", "`")),
+			folder(t, "pkg/apis/meta/v1/types.go", "package v1\n// +structType=atomic\ntype Selector struct{}")}
 }
 
 var next = &reading{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
 	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
-func updated(t *testing.T, root, types string, r release, c checkouts) (report string, file func(string) string) {
+func updated(t *testing.T, root string, types modules, r release, c checkouts) (report string, file func(string) string) {
 	t.Helper()
 	p, err := openProject(root)
 	must(t, err)
@@ -176,7 +177,11 @@ func TestOnlyModulesOfANewerGoAreCopied(t *testing.T) {
 func TestTheListsOfLaterThingsAreUpToDate(t *testing.T) {
 	p, err := openProject("../..")
 	must(t, err)
-	for name, want := range map[string]string{laterFieldsFile: p.known.later(p.linked, "field"),
+	types, err := p.typesFolders()
+	must(t, err)
+	marked, err := markers(os.DirFS(types.api), os.DirFS(types.machinery))
+	must(t, err)
+	for name, want := range map[string]string{laterFieldsFile: p.known.later(p.linked, "field"), markersFile: marked,
 		usageFolder + "later.txt": p.known.later(p.usual, "flag")} {
 		if text, _ := os.ReadFile(p.path(name)); string(text) != want {
 			t.Errorf("%s is out of date: run this command for the default release", name)

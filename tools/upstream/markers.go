@@ -1,0 +1,59 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"io/fs"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Server-side apply and OpenAPI need to know how lists, maps and structures are merged, and the defaults of the keys of
+// lists. The types say that only in comments such as +listType=map (kube-openapi, pkg/generators).
+
+var markerLine = regexp.MustCompile(`(?m)^\s*\+(listType|listMapKey|mapType|structType|default)=(.*)$`)
+
+// markers returns the file markers.txt for versions of k8s.io/api and k8s.io/apimachinery.
+func markers(api, machinery fs.FS) (string, error) {
+	apis, _ := fs.Sub(machinery, "pkg/apis") // the name is valid
+	d, err := declarationsOf(api, apis)
+	if err != nil {
+		return "", err
+	}
+	var lines []string
+	for name, s := range d.structs { // any order: sorted below
+		lines = append(lines, d.markersLine(name, s.doc))
+		for _, f := range s.Fields.List {
+			if f.Tag == nil {
+				continue
+			}
+			field, _, _ := strings.Cut(reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("json"), ",")
+			if field != "" && field != "-" {
+				lines = append(lines, d.markersLine(name+"."+field, f.Doc))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, ""), nil
+}
+
+// markersLine returns the line for a type or a field, or "" if its comment has no markers.
+func (d *declarations) markersLine(name string, comment *ast.CommentGroup) string {
+	found := map[string]string{}
+	for _, m := range markerLine.FindAllStringSubmatch(comment.Text(), -1) {
+		found[m[1]] = strings.TrimPrefix(found[m[1]]+","+strings.TrimSpace(m[2]), ",")
+	}
+	if len(found) == 0 {
+		return ""
+	}
+	if constant, ok := strings.CutPrefix(found["default"], "ref("); ok {
+		pkg, _, _ := strings.Cut(name, ".")
+		found["default"] = strconv.Quote(d.texts[pkg+"."+strings.TrimSuffix(constant, ")")])
+	}
+	return strings.TrimSpace(fmt.Sprintf("%s\t%s\t%s\t%s\t%s", name, found["listType"], found["listMapKey"],
+		cmp.Or(found["mapType"], found["structType"]), found["default"])) + "\n"
+}
