@@ -76,7 +76,9 @@ type Request struct {
 	Continue             string
 	AllowWatchBookmarks  bool
 	TimeoutSeconds       int64 // of a watch
-	SendInitialEvents    bool  // of a list: it is streamed, as the beginning of a watch, and may take as long as one
+	// Of a watch: it begins with the objects that exist, and a bookmark that ends them. Of a list: it stands for that
+	// beginning, and may take as long as a watch.
+	SendInitialEvents bool
 
 	GracePeriodSeconds *int64
 	Preconditions      *metav1.Preconditions
@@ -95,6 +97,13 @@ type Request struct {
 	Authority string         // who must have signed the server's certificate; "": the client does not look
 	Expires   int64          // when the certificate that says who the user is does, in Unix seconds; 0: never
 	Within    time.Duration  // the client's own deadline; 0 none
+
+	// Outside is set for a real client. The server then begins a watch with a Response, which stands for the headers,
+	// and sends all warnings.
+	Outside bool
+	// Discover asks what the server serves: the answer has Release and Custom. With a Path, the user must be allowed to
+	// get that path.
+	Discover bool
 }
 
 // Impersonation is somebody whose rights a request is held to instead of its user's (the headers Impersonate-User and
@@ -122,6 +131,10 @@ type Response struct {
 	// are, in which versions, and how the server prints their tables.
 	Release *Release
 	Date    time.Time // when the server answered, by its own clock: the ages in its tables are of that moment
+	// Custom answers Discover: every served version of every custom resource. Syncing: the server has not been able to
+	// read their definitions yet.
+	Custom  []*Resource
+	Syncing bool
 }
 
 // HTTPStatus makes it a hardware.HTTPAnswer.

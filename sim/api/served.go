@@ -249,9 +249,11 @@ func (m *Mapping) Convert(raw map[string]any) {
 // written version defaults differently is filled in, and what the release drops is gone. err: not such an object at
 // all.
 func (m *Mapping) Decode(text []byte) (*Decoded, error) {
-	encoded, err := yaml.YAMLToJSON(text)
-	if err != nil {
-		return nil, err
+	encoded, err := text, error(nil)
+	if !json.Valid(text) { // not all JSON is YAML
+		if encoded, err = yaml.YAMLToJSON(text); err != nil {
+			return nil, err
+		}
 	}
 	d := &Decoded{Object: m.Resource.New()}
 	if d.Unknown, err = kjson.UnmarshalStrict(encoded, d.Object); err != nil {

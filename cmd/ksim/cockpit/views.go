@@ -19,8 +19,8 @@ import (
 	"ksim/cmd/ksim/story/printable"
 	"ksim/scenarios/source"
 	"ksim/sim/api"
+	"ksim/sim/api/table"
 	"ksim/sim/shell/kubectl"
-	"ksim/sim/shell/kubectl/table"
 )
 
 // open opens a view by the words after a colon.

@@ -16,8 +16,8 @@ import (
 	"ksim/scenarios"
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/table"
 	"ksim/sim/cluster/truth"
-	"ksim/sim/shell/kubectl/table"
 )
 
 // memory is what the topics may use to tell a run: all of it, up to its end, so that they can also say what did not

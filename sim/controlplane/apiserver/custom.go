@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,13 +19,14 @@ import (
 
 // Models the API server's part in custom resources (apiextensions-apiserver pkg/apiserver/customresource_handler.go,
 // pkg/controller/status, establish, finalizer, v0.36): definitions are named, established, and deleted after their
-// objects. Rare resources and custom ones have no watch cache: what is read comes from etcd. Leaves out: watches of
-// them, conversion webhooks, the wait of five seconds that --apiserver-count asks for.
+// objects. Rare resources and custom ones have no watch cache: what is read comes from etcd. Leaves out:
+// conversion webhooks, the wait of five seconds that --apiserver-count asks for.
 
 // custom is what an API server knows of custom resources.
 type custom struct {
 	registries map[schema.GroupResource]*registry
 	known      map[string]*knownDefinition // by the names of definitions
+	cache      *watchCache                 // of the definitions, for discovery; nil: no real client has asked yet
 	working    bool                        // on conditions and finalizers of definitions
 	again      bool                        // something changed meanwhile
 	watching   bool                        // etcd tells of each change of a definition
@@ -99,7 +99,7 @@ func (q *request) doRare(p *sim.Proc) (*api.Response, error) {
 		return q.writeDefinition(p)
 	}
 	resp, err := q.doVerb(p)
-	if err == nil && q.Resource == api.APIServices && strings.HasPrefix(q.UserAgent, "kubectl/") && !q.mutating {
+	if err == nil && q.Resource == api.APIServices && q.forPeople() && !q.mutating {
 		q.server.addAvailability(p, resp)
 	}
 	return resp, err
@@ -148,12 +148,17 @@ func (s *Server) definition(p *sim.Proc, q *request, r *api.Resource) (*knownDef
 	if err != nil || kv == nil {
 		return nil, err
 	}
+	return s.establishedBy(name, kv), nil
+}
+
+// establishedBy returns what a stored definition makes; nil: nothing (yet).
+func (s *Server) establishedBy(name string, kv *raft.KeyValue) *knownDefinition {
 	if known := s.custom.known[name]; known != nil && known.revision == kv.ModRevision {
-		return known, nil
+		return known
 	}
 	d, _, err := crd.Read(s.decode(api.CustomResourceDefinitions, kv).(*unstructured.Unstructured))
 	if err != nil || !d.True(crd.Established) {
-		return nil, nil // the server serves nothing that it cannot read
+		return nil // the server serves nothing that it cannot read
 	}
 	known := &knownDefinition{revision: kv.ModRevision, definition: d, resources: map[string]*api.Resource{}}
 	for i := range d.Spec.Versions {
@@ -165,7 +170,7 @@ func (s *Server) definition(p *sim.Proc, q *request, r *api.Resource) (*knownDef
 		s.custom.known = map[string]*knownDefinition{}
 	}
 	s.custom.known[name] = known
-	return known, nil
+	return known
 }
 
 // deleteDefinition marks a definition deleted, so that its objects go first; nil: it is marked already.

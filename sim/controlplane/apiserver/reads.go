@@ -375,6 +375,7 @@ func (q *request) watch(call *hardware.Call) {
 	w := &watcher{call: call, scope: scope, filter: f, after: wanted, bookmark: q.AllowWatchBookmarks}
 	switch {
 	case c == nil:
+		q.accept()
 		q.watchDirectly(w, wanted)
 	case !c.ready && q.server.release.ResilientWatchCacheInitialization:
 		call.Fail(c.notReady())
@@ -385,6 +386,7 @@ func (q *request) watch(call *hardware.Call) {
 			}
 		})
 	default:
+		q.accept()
 		q.startWatcher(w, wanted)
 	}
 }

@@ -3,7 +3,6 @@ package apiserver
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -161,9 +160,9 @@ func (q *request) unattended(stored api.Object) string {
 	return cmp.Or(q.Resource.WarningOf(stored), warnings.Unattended(stored))
 }
 
-// warn says what is deprecated or odd about an object that was written. Only kubectl shows that to somebody.
+// warn says what is deprecated or odd about an object that was written.
 func (q *request) warn(p *sim.Proc, stored api.Object) {
-	if strings.HasPrefix(q.UserAgent, "kubectl/") && q.Subresource == "" {
+	if q.forPeople() && q.Subresource == "" {
 		q.warnings = append(q.warnings, warnings.Of(q.server.release, stored)...)
 		q.warnOfPods(p, stored)
 	}

@@ -41,6 +41,7 @@ type request struct {
 	client   etcdClient  // of the resource
 	deadline sim.Time
 	mutating bool
+	accepted bool // a watch whose client has been told that it is open
 	warnings []string
 	cause    sim.EventID // of the request: what is done for it is its consequence, whatever etcd waited for
 	failedBy sim.EventID // why etcd did not do its part
@@ -67,6 +68,10 @@ func (s *Server) handle(call *hardware.Call) {
 	}
 	if !s.options.anonymousAuth && isAnonymous(r) {
 		call.Fail(apierrors.NewUnauthorized("Unauthorized"))
+		return
+	}
+	if r.Discover && r.Path == "" {
+		s.discover(call)
 		return
 	}
 	if err := s.authorize(r); err != nil {
@@ -171,6 +176,10 @@ func refuse(call *hardware.Call, r *api.Request, why error) {
 
 // dispatch works on a request whose user may do what it asks.
 func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
+	if r.Discover {
+		s.discover(call)
+		return
+	}
 	if r.Resource == nil {
 		s.handlePath(call, r)
 		return
@@ -196,6 +205,8 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		return
 	}
 	switch {
+	case r.Verb == api.Watch && r.SendInitialEvents:
+		s.scope.Begin("watch", q.watchList)
 	case r.Verb == api.Watch:
 		q.watch(call)
 	case q.fromCacheAtOnce():
@@ -225,7 +236,7 @@ func (s *Server) newRequest(r *api.Request) *request {
 	q := &request{Request: r, server: s, cache: g.cache, client: g.client, cause: s.kernel.Cause()}
 	limit := s.options.requestTimeout
 	if r.SendInitialEvents { // it is a watch
-		limit = time.Duration(r.TimeoutSeconds) * time.Second
+		limit = time.Duration(cmp.Or(r.TimeoutSeconds, int64(s.options.minRequestTimeout))) * time.Second
 	}
 	switch r.Verb {
 	case api.Create, api.Update, api.Patch, api.Delete, api.DeleteCollection:

@@ -11,8 +11,8 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"ksim/sim/api"
+	"ksim/sim/api/table"
 	"ksim/sim/shell/kubectl/output"
-	"ksim/sim/shell/kubectl/table"
 )
 
 // Models kubectl get (pkg/cmd/get/get.go, v0.36). Leaves out: kustomizations.

@@ -10,8 +10,8 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/table"
 	"ksim/sim/shell/kubectl/output"
-	"ksim/sim/shell/kubectl/table"
 )
 
 // Models kubectl get --watch (pkg/cmd/get/get.go, v0.36): it ends when the watch does, which the server does after 30

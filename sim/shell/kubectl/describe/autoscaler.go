@@ -5,7 +5,7 @@ import (
 
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 
-	"ksim/sim/shell/kubectl/table"
+	"ksim/sim/api/table"
 )
 
 func (p *page) autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {

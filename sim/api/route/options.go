@@ -1,0 +1,82 @@
+package route
+
+import (
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	listvalidation "k8s.io/apimachinery/pkg/apis/meta/internalversion/validation"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+)
+
+// options takes the options of the verb from the query. Those of a deletion may come in the body, so the caller reads
+// them.
+func (r *Route) options(q *api.Request, release *api.Release) (err error) {
+	if text := r.Query.Get("timeout"); text != "" {
+		if q.Within, err = time.ParseDuration(text); err != nil {
+			return apierrors.NewBadRequest("invalid timeout specified in the request URL - " + err.Error())
+		}
+	}
+	switch r.Verb {
+	case api.Get:
+		q.ResourceVersion = r.Query.Get("resourceVersion")
+	case api.List, api.Watch, api.DeleteCollection:
+		return r.listOptions(q, release)
+	case api.Create, api.Update, api.Patch:
+		o := metav1.CreateOptions{DryRun: r.Query["dryRun"], FieldManager: r.Query.Get("fieldManager"),
+			FieldValidation: r.Query.Get("fieldValidation")}
+		q.DryRun, q.FieldManager, q.FieldValidation = len(o.DryRun) > 0, o.FieldManager, o.FieldValidation
+		q.Force = r.Is("force")
+		switch {
+		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // gate ServerSideFieldValidation
+			q.FieldValidation = ""
+		case o.FieldValidation == "":
+			q.FieldValidation = metav1.FieldValidationWarn
+		}
+		kind := map[api.Verb]string{api.Create: "CreateOptions", api.Update: "UpdateOptions", api.Patch: "PatchOptions"}
+		return InvalidOptions(kind[r.Verb], validation.ValidateCreateOptions(&o))
+	}
+	return nil
+}
+
+func (r *Route) listOptions(q *api.Request, release *api.Release) error {
+	var written metav1.ListOptions
+	var o internalversion.ListOptions
+	err := metav1.Convert_url_Values_To_v1_ListOptions(&r.Query, &written, nil)
+	if err == nil {
+		err = internalversion.Convert_v1_ListOptions_To_internalversion_ListOptions(&written, &o, nil)
+	}
+	if err != nil {
+		return apierrors.NewBadRequest(err.Error())
+	}
+	o.Watch = r.Verb == api.Watch
+	watchList := release.Minor == 32 || release.Minor >= 34 // gate WatchList (apiserver pkg/features)
+	if err := InvalidOptions("ListOptions", listvalidation.ValidateListOptions(&o, watchList)); err != nil {
+		return err
+	}
+	if o.Continue != "" && o.ResourceVersion != "" && o.ResourceVersion != "0" {
+		return apierrors.NewBadRequest("specifying resource version is not allowed when using continue")
+	}
+	q.LabelSelector, q.FieldSelector = o.LabelSelector, o.FieldSelector
+	q.ResourceVersion, q.ResourceVersionMatch = o.ResourceVersion, o.ResourceVersionMatch
+	q.Limit, q.Continue = max(o.Limit, 0), o.Continue
+	if o.Watch {
+		q.AllowWatchBookmarks, q.SendInitialEvents = o.AllowWatchBookmarks, ptr.Deref(o.SendInitialEvents, false)
+		q.TimeoutSeconds, q.Limit, q.Within = ptr.Deref(o.TimeoutSeconds, 0), 0, 0
+	}
+	return nil
+}
+
+// InvalidOptions is the error for options of a kind, such as ListOptions; nil if nothing is wrong.
+func InvalidOptions(kind string, wrong field.ErrorList) error {
+	if len(wrong) == 0 {
+		return nil
+	}
+	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: kind}, "", wrong)
+}

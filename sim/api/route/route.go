@@ -1,0 +1,165 @@
+// Package route reads the URL of a request to the Kubernetes API.
+//
+// It models RequestInfoFactory (apiserver pkg/endpoints/request/requestinfo.go, v0.36) and the options that the
+// handlers in pkg/endpoints/handlers take from the query. It leaves out bodies and headers.
+//
+// Start reading at Parse.
+package route
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api"
+)
+
+// Route is what a method and a URL say.
+type Route struct {
+	Method string
+	URL    string // as it came
+	Path   string // without the query
+	Query  url.Values
+
+	// The rest is set only for the path of a resource.
+	schema.GroupVersionResource
+	Verb                         api.Verb // "": no verb has this method
+	Namespace, Name, Subresource string
+	Below                        string // the path after the subresource, as of a proxy
+}
+
+// Parse reads a path with its query. Errors: 400 for a malformed URL.
+func Parse(method, text string) (*Route, error) {
+	u, err := url.ParseRequestURI(text)
+	if err != nil {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
+	r := &Route{Method: method, URL: text, Path: u.Path, Query: u.Query()}
+	parts := strings.Split(strings.Trim(u.Path, "/"), "/")
+	switch {
+	case len(parts) > 2 && parts[0] == "api":
+		r.Version, parts = parts[1], parts[2:]
+	case len(parts) > 3 && parts[0] == "apis":
+		r.Group, r.Version, parts = parts[1], parts[2], parts[3:]
+	default:
+		return r, nil
+	}
+	watch := parts[0] == "watch" && len(parts) > 1
+	if watch {
+		parts = parts[1:]
+	}
+	if parts[0] == "namespaces" && len(parts) > 2 && parts[2] != "status" && parts[2] != "finalize" {
+		r.Namespace, parts = parts[1], parts[2:]
+	}
+	if len(parts) > 3 {
+		r.Below = strings.Join(parts[3:], "/")
+	}
+	parts = append(parts, "", "")
+	r.Resource, r.Name, r.Subresource = parts[0], parts[1], parts[2]
+	r.Verb = r.verb(watch)
+	return r, nil
+}
+
+func (r *Route) verb(watch bool) api.Verb {
+	one := r.Name != ""
+	switch get := r.Method == "GET" || r.Method == "HEAD"; {
+	case get && (watch || !one && r.Is("watch")):
+		return api.Watch
+	case watch:
+		return ""
+	case get && one:
+		return api.Get
+	case get:
+		return api.List
+	case r.Method == "POST" && one == (r.Subresource != ""):
+		return api.Create
+	case r.Method == "PUT" && one:
+		return api.Update
+	case r.Method == "PATCH" && one:
+		return api.Patch
+	case r.Method == "DELETE" && one:
+		return api.Delete
+	case r.Method == "DELETE":
+		return api.DeleteCollection
+	}
+	return ""
+}
+
+// Is reports whether a switch in the query is on (apimachinery pkg/runtime/conversion.go).
+func (r *Route) Is(name string) bool {
+	return r.Query.Has(name) && r.Query.Get(name) != "0" && !strings.EqualFold(r.Query.Get(name), "false")
+}
+
+// Mapping returns the resource that the path names, in the version that it names; nil: neither the release nor a custom
+// resource has that path.
+func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.Mapping {
+	if r.Resource == "" {
+		return nil
+	}
+	if res := release.ResourceFor(r.Resource + "." + r.Group); res != nil && res.Plural == r.Resource {
+		if m := release.Mapping(r.GroupVersion().WithKind(res.GVK.Kind)); m != nil {
+			return m
+		}
+	}
+	for _, res := range custom {
+		if res.GroupResource() == r.GroupResource() {
+			return release.CustomMapping(custom, r.GroupVersion().WithKind(res.GVK.Kind))
+		}
+	}
+	return nil
+}
+
+// Request returns the request for a resource, with the options of the query and without a body. Errors: 404 for a path
+// that the resource does not have, 405 for a method that the path does not have, 400 and 422 for options.
+func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, error) {
+	if !res.HasSub(r.Subresource) || r.Below != "" && r.Subresource != "proxy" ||
+		!res.Namespaced && r.Namespace != "" || res.Namespaced && r.Namespace == "" && r.Name != "" {
+		return nil, NotFound()
+	}
+	q := &api.Request{Verb: r.Verb, Resource: res, Namespace: r.Namespace, Name: r.Name, Subresource: r.Subresource}
+	if r.Subresource == "proxy" {
+		_, rest, _ := strings.Cut(r.URL, "/proxy")
+		q.Path = "/" + strings.TrimPrefix(rest, "/")
+	}
+	if !r.allowed(res) {
+		return nil, NotAllowed()
+	}
+	return q, r.options(q, release)
+}
+
+// allowed reports whether the path has the verb.
+func (r *Route) allowed(res *api.Resource) bool {
+	switch r.Subresource {
+	case "":
+	case "exec", "attach", "portforward":
+		return r.Verb == api.Get || r.Verb == api.Create
+	case "log", "proxy":
+		return r.Verb == api.Get
+	case "binding", "eviction", "token":
+		return r.Verb == api.Create
+	case "finalize":
+		return r.Verb == api.Update
+	default:
+		return slices.Contains([]api.Verb{api.Get, api.Update, api.Patch}, r.Verb)
+	}
+	switch {
+	case res.Review:
+		return r.Verb == api.Create
+	case res.Namespaced && r.Namespace == "":
+		return r.Verb == api.List || r.Verb == api.Watch
+	}
+	return r.Verb != "" && (r.Verb != api.DeleteCollection || res != api.Namespaces)
+}
+
+// NotFound is the error for a path that the server does not have.
+func NotFound() error {
+	return apierrors.NewGenericServerResponse(404, "", schema.GroupResource{}, "", "", 0, false)
+}
+
+// NotAllowed is the error for a method that a path does not have.
+func NotAllowed() error {
+	return apierrors.NewGenericServerResponse(405, "", schema.GroupResource{}, "", "", 0, false)
+}

@@ -1,0 +1,215 @@
+package kubeapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/yaml"
+
+	"ksim/sim/api"
+	"ksim/sim/api/fields"
+	"ksim/sim/api/route"
+)
+
+// Models how an API server reads bodies (apiserver pkg/endpoints/handlers: create.go, update.go, patch.go, delete.go,
+// v0.36). Leaves out: CBOR, and protobuf of kinds and versions that ksim has no Go type for.
+
+// maxBody is MaxRequestBodyBytes (apiserver pkg/server/config.go, v0.36).
+const maxBody = 3 << 20
+
+// readBody completes the request with what its body says.
+func (x *exchange) readBody() error {
+	if len(x.call.Body) > maxBody {
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBody))
+	}
+	switch x.request.Verb {
+	case api.Create, api.Update:
+		return x.readObject()
+	case api.Patch:
+		return x.readPatch()
+	case api.Delete, api.DeleteCollection:
+		return x.readDeleteOptions()
+	}
+	return nil
+}
+
+// contentType returns the body's media type without its parameters.
+func (x *exchange) contentType() string {
+	media, _, _ := strings.Cut(x.call.Header.Get("Content-Type"), ";")
+	return strings.TrimSpace(media)
+}
+
+func unsupportedMedia(accepted ...string) error {
+	return failure(415, metav1.StatusReasonUnsupportedMediaType,
+		"the body of the request was in an unknown format - accepted media types include: "+strings.Join(accepted, ", "))
+}
+
+// bodyAsJSON returns the body as JSON, and the keys that YAML has twice. Protobuf is read into wire, if there is one.
+func (x *exchange) bodyAsJSON(wire message) (text []byte, twice, err error) {
+	body := []byte(x.call.Body)
+	switch media := cmp.Or(x.contentType(), mediaJSON); {
+	case media == mediaJSON:
+		return body, nil, nil
+	case media == mediaYAML:
+		if text, twice = yaml.YAMLToJSONStrict(body); twice != nil {
+			text, err = yaml.YAMLToJSON(body)
+		}
+	case wire == nil:
+		return nil, nil, unsupportedMedia(mediaJSON, mediaYAML)
+	case media == mediaProtobuf:
+		if err = unwrap(body, wire); err == nil {
+			text, err = json.Marshal(wire)
+		}
+	default:
+		return nil, nil, unsupportedMedia(mediaJSON, mediaYAML, mediaProtobuf)
+	}
+	if err != nil {
+		return nil, nil, apierrors.NewBadRequest(err.Error())
+	}
+	return text, twice, nil
+}
+
+// unwrap reads an object, with its kind, from its envelope.
+func unwrap(body []byte, into message) error {
+	rest, ok := bytes.CutPrefix(body, []byte(protobufMagic))
+	if !ok {
+		return errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
+	}
+	var envelope runtime.Unknown
+	if err := envelope.Unmarshal(rest); err != nil {
+		return err
+	}
+	err := into.Unmarshal(envelope.Raw)
+	into.GetObjectKind().SetGroupVersionKind(envelope.GroupVersionKind())
+	return err
+}
+
+func (x *exchange) readObject() error {
+	text, twice, err := x.bodyAsJSON(x.wireType())
+	if err != nil {
+		return err
+	}
+	if err := x.checkKind(text); err != nil {
+		return err
+	}
+	read, err := x.stored(text)
+	if err != nil {
+		return x.unhandled(err.Error())
+	}
+	if twice != nil {
+		read.Unknown = slices.Insert(read.Unknown, 0, twice)
+	}
+	if err := x.checkFields(read); err != nil {
+		return err
+	}
+	r := x.request
+	if r.Object = read.Object; r.Name == "" {
+		r.Name = r.Object.GetName()
+	}
+	return nil
+}
+
+// checkKind refuses an object that says it is of another kind or version than the URL.
+func (x *exchange) checkKind(text []byte) error {
+	var named metav1.TypeMeta
+	if err := json.Unmarshal(text, &named); err != nil {
+		return apierrors.NewBadRequest("the object provided is unrecognized (must be of type " + x.kind().Kind +
+			"): couldn't get version/kind; json parse error: " + err.Error())
+	}
+	kind := x.kind()
+	switch version := kind.GroupVersion().String(); {
+	case named.Kind != "" && named.Kind != kind.Kind:
+		return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: it is another kind",
+			named.Kind, named.GroupVersionKind().Version, kind.Kind))
+	case named.APIVersion != "" && named.APIVersion != version && kind.Kind != "Eviction": // that may be v1beta1, too
+		return apierrors.NewBadRequest(fmt.Sprintf(
+			"the API version in the data (%s) does not match the expected API version (%s)", named.APIVersion, version))
+	}
+	return nil
+}
+
+func (x *exchange) unhandled(why string) error {
+	kind := x.kind()
+	return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind.Kind, kind.Version,
+		kind.Kind, why))
+}
+
+// checkFields treats unknown and repeated fields as fieldValidation asks, and names the fields that ksim cannot store.
+func (x *exchange) checkFields(read *api.Decoded) error {
+	var wrong []string
+	for _, problem := range read.Unknown {
+		wrong = append(wrong, problem.Error())
+	}
+	for _, f := range read.Findings {
+		switch {
+		case f.Kind == fields.Unknown && x.contentType() != mediaProtobuf:
+			wrong = append(wrong, fmt.Sprintf("unknown field %q", f.Path))
+		case f.Kind == fields.Unstored:
+			x.warn(f.String())
+		}
+	}
+	switch mode := x.request.FieldValidation; {
+	case mode == metav1.FieldValidationStrict && len(wrong) > 0:
+		return x.unhandled("strict decoding error: " + strings.Join(wrong, ", "))
+	case mode == metav1.FieldValidationWarn:
+		x.warn(wrong...)
+	}
+	return nil
+}
+
+func (x *exchange) readPatch() error {
+	r := x.request
+	r.Patch, r.PatchType = []byte(x.call.Body), types.PatchType(x.contentType())
+	accepted := []string{string(types.JSONPatchType), string(types.MergePatchType), string(types.StrategicMergePatchType)}
+	if r.Resource.Definition != nil {
+		accepted = accepted[:2]
+	}
+	if x.release.Minor >= 16 { // gate ServerSideApply
+		accepted = append(accepted, string(types.ApplyYAMLPatchType))
+	}
+	if !slices.Contains(accepted, x.contentType()) {
+		return unsupportedMedia(accepted...)
+	}
+	o := metav1.PatchOptions{FieldManager: r.FieldManager}
+	if x.route.Query.Has("force") {
+		o.Force = ptr.To(r.Force)
+	}
+	return route.InvalidOptions("PatchOptions", validation.ValidatePatchOptions(&o, r.PatchType))
+}
+
+// readDeleteOptions takes the options from the body, or from the query if there is no body.
+func (x *exchange) readDeleteOptions() error {
+	var o metav1.DeleteOptions
+	var wrong error
+	if x.call.Body == "" {
+		wrong = metav1.Convert_url_Values_To_v1_DeleteOptions(&x.route.Query, &o, nil)
+	} else if text, _, err := x.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
+		return err
+	} else {
+		wrong = json.Unmarshal(text, &o)
+	}
+	if wrong != nil {
+		return apierrors.NewBadRequest(wrong.Error())
+	}
+	r := x.request
+	r.GracePeriodSeconds, r.Preconditions, r.PropagationPolicy = o.GracePeriodSeconds, o.Preconditions, o.PropagationPolicy
+	r.DryRun = len(o.DryRun) > 0
+	//lint:ignore SA1019 old clients still send it
+	if orphan := o.OrphanDependents; orphan != nil && *orphan {
+		r.PropagationPolicy = ptr.To(metav1.DeletePropagationOrphan)
+	} else if orphan != nil {
+		r.PropagationPolicy = ptr.To(metav1.DeletePropagationBackground)
+	}
+	return route.InvalidOptions("DeleteOptions", validation.ValidateDeleteOptions(&o))
+}

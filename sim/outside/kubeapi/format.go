@@ -1,0 +1,179 @@
+package kubeapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/yaml"
+
+	"ksim/sim/api"
+)
+
+// Models content negotiation (apiserver pkg/endpoints/handlers/negotiation and response.go, v0.36). Leaves out: CBOR.
+
+// The media types of the API.
+const (
+	mediaJSON     = "application/json"
+	mediaYAML     = "application/yaml"
+	mediaProtobuf = "application/vnd.kubernetes.protobuf"
+	protobufMagic = "k8s\x00"
+)
+
+// The kinds of meta.k8s.io that a client can ask for instead of the objects themselves.
+const (
+	asTable        = "Table"
+	asMetadata     = "PartialObjectMetadata"
+	asMetadataList = "PartialObjectMetadataList"
+)
+
+// message is an object that has a form in protobuf.
+type message interface {
+	runtime.Object
+	Marshal() ([]byte, error)
+	Unmarshal([]byte) error
+}
+
+// format is the form of an answer.
+type format struct {
+	media              string
+	as, group, version string // "": the objects themselves
+	quality            int    // in thousandths
+}
+
+// meta names a kind of meta.k8s.io in the version that the client has asked for.
+func (f *format) meta(kind string) metav1.TypeMeta {
+	return metav1.TypeMeta{APIVersion: f.group + "/" + f.version, Kind: kind}
+}
+
+// accepted returns what the client accepts, best first.
+func (x *exchange) accepted() []format {
+	var list []format
+	for clause := range strings.SplitSeq(cmp.Or(strings.Join(x.call.Header["Accept"], ","), "*/*"), ",") {
+		parts := strings.Split(clause, ";")
+		f := format{media: strings.TrimSpace(parts[0]), quality: 1000}
+		for _, parameter := range parts[1:] {
+			switch name, value, _ := strings.Cut(strings.TrimSpace(parameter), "="); name {
+			case "as":
+				f.as = value
+			case "g":
+				f.group = value
+			case "v":
+				f.version = value
+			case "q":
+				whole, fraction, _ := strings.Cut(value, ".")
+				f.quality, _ = strconv.Atoi(whole + (fraction + "000")[:3]) // what is no number comes last
+			}
+		}
+		if f.media == "*/*" || f.media == "application/*" {
+			f.media, f.quality = mediaJSON, f.quality-1
+		}
+		list = append(list, f)
+	}
+	slices.SortStableFunc(list, func(a, b format) int { return b.quality - a.quality })
+	return list
+}
+
+// negotiate chooses the format of the answer about a resource.
+func (x *exchange) negotiate() error {
+	all := x.accepted()
+	i := slices.IndexFunc(all, x.offers)
+	if i < 0 {
+		offered := mediaJSON + ", " + mediaYAML
+		if x.wireType() != nil {
+			offered += ", " + mediaProtobuf
+		}
+		return notAcceptable("only the following media types are accepted: " + offered)
+	}
+	x.format = all[i]
+	many := x.request.Verb == api.List || x.request.Verb == api.DeleteCollection
+	switch include := metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")); {
+	case x.format.as == asMetadata && many:
+		return notAcceptable(fmt.Sprintf("you requested PartialObjectMetadata, but the requested object is a list (%sList)",
+			x.kind().Kind))
+	case x.format.as == asMetadataList && !many:
+		return notAcceptable(fmt.Sprintf(
+			"you requested PartialObjectMetadataList, but the requested object is not a list (%s)", x.kind().Kind))
+	case x.format.as == asTable && !slices.Contains([]metav1.IncludeObjectPolicy{"", metav1.IncludeNone,
+		metav1.IncludeMetadata, metav1.IncludeObject}, include):
+		return apierrors.NewBadRequest(fmt.Sprintf("Unable to convert to Table as requested: includeObject: "+
+			"Invalid value: %q: must be 'Metadata', 'Object', 'None', or empty", include))
+	}
+	return nil
+}
+
+// offers reports whether the server can answer in a format.
+func (x *exchange) offers(f format) bool {
+	text := f.media == mediaJSON || f.media == mediaYAML
+	switch {
+	case !text && f.media != mediaProtobuf:
+		return false
+	case f.as == "":
+		return text || x.wireType() != nil
+	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || x.release.Minor < 15):
+		return false
+	case f.as == asTable:
+		return text && !x.mapping.Resource.Review && (x.kind() == x.mapping.GVK || x.route.Subresource == "scale")
+	}
+	return f.as == asMetadata || f.as == asMetadataList
+}
+
+func notAcceptable(message string) error {
+	return failure(406, metav1.StatusReasonNotAcceptable, message)
+}
+
+// encode writes an object that knows its kind in the answer's media type.
+func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
+	if x.format.media != mediaProtobuf {
+		return x.encodeText(obj)
+	}
+	m, ok := obj.(message)
+	if !ok {
+		return nil, fmt.Errorf("a %T has no form in protobuf", obj)
+	}
+	raw, err := m.Marshal()
+	if err != nil {
+		return nil, err
+	}
+	apiVersion, kind := obj.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
+	return wrap(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
+}
+
+// wrap puts a protobuf message into the envelope that names its kind.
+func wrap(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
+	envelope := runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: kind.APIVersion, Kind: kind.Kind}, Raw: raw}
+	data, err := envelope.Marshal()
+	return append([]byte(protobufMagic), data...), err
+}
+
+// encodeText writes a value as YAML if the client has asked for that, and otherwise as JSON.
+func (x *exchange) encodeText(value any) ([]byte, error) {
+	if x.format.media == mediaYAML {
+		return yaml.Marshal(value)
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	if x.pretty() {
+		encoder.SetIndent("", "  ")
+	}
+	err := encoder.Encode(value)
+	return text.Bytes(), err
+}
+
+// pretty reports whether JSON is indented: when the client asks for that, or is curl, wget or a browser.
+func (x *exchange) pretty() bool {
+	switch {
+	case x.route == nil || x.route.Verb == api.Watch:
+		return false
+	case x.route.Query.Has("pretty"):
+		return x.route.Is("pretty")
+	}
+	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, x.call.Client())
+}
