@@ -54,7 +54,7 @@ var exceptions = []exception{
 	{"sim/shell/kubectl", "package-size", "", 75, "a file for each verb of kubectl, as upstream has a package"},
 	{"sim/shell/kubeadm", "package-size", "", 20, "a file for each command, and for what its phases share"},
 	{"scenarios/condition", "package-size", "", 17, "one language: its types, values, functions, limits and messages"},
-	{"scenarios", "package-size", "", 32, "what a user writes: format, its checks by section, runner, verdicts"},
+	{"scenarios", "package-size", "", 35, "what a user writes: format, its checks by section, runner, verdicts"},
 	{"cmd/ksim/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
 }
 

@@ -6,6 +6,7 @@ import (
 	"ksim/scenarios/dump"
 	"ksim/scenarios/source"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/outside"
 )
 
 // Scenario is a scenario file, checked and with all parameters put in.
@@ -26,6 +27,7 @@ type Scenario struct {
 	Files     Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
 	Traffic   []Traffic      `yaml:"traffic" doc:"black-box probes"`
 	Steps     []Step         `yaml:"steps" doc:"commands, and when they run"`
+	Clients   string         `yaml:"clients" doc:"in a saved session: what real clients did, a JSON object on each line"`
 	Notes     []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
 	Expect    []Expectation  `yaml:"expect" doc:"what must hold"`
 	Questions []Question     `yaml:"questions" doc:"for ksim learn"`
@@ -46,6 +48,8 @@ type Scenario struct {
 	Warnings []source.Problem
 	// Dump is the cluster that this one is a copy of; nil: a new cluster.
 	Dump *dump.Dump
+	// Messages are the lines of Clients.
+	Messages []*outside.Message
 	// Text is the file as it was read.
 	Text string
 

@@ -160,6 +160,7 @@ func (c *checker) check() {
 	c.Warnings = append(c.Warnings, c.notes.warnings()...)
 	c.checkTraffic()
 	c.checkSteps()
+	c.checkClients()
 	c.checkExpectations()
 	c.checkQuestions()
 	c.checkDrill()

@@ -114,6 +114,7 @@ func (r *Run) Prepare() error {
 		r.startProbes()
 	})
 	r.begin()
+	r.replay(r.Scenario.Messages)
 	return nil
 }
 

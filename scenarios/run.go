@@ -13,6 +13,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
+	"ksim/sim/outside"
 	"ksim/sim/shell"
 	"ksim/sim/userland/program"
 )
@@ -75,9 +76,11 @@ type Run struct {
 	counted    int
 	later      bool // this is not the first part of the run
 	bundle     []bundledName
-	lead       sim.Time   // the time that the scenario's clock names
-	lacking    string     // what the manifests' pods lack, while the cluster is prepared
-	enough     int        // with fewer pods in all, they still do; 0: not known
+	lead       sim.Time         // the time that the scenario's clock names
+	lacking    string           // what the manifests' pods lack, while the cluster is prepared
+	enough     int              // with fewer pods in all, they still do; 0: not known
+	clients    *outside.Clients // nil: nobody has asked for them
+	received   []*outside.Message
 	awaited    []*awaited // by commands that wait for a condition
 }
 

@@ -14,6 +14,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/outside"
 	"ksim/sim/shell"
 )
 
@@ -161,6 +162,14 @@ func (r *Run) Began(step string) (at time.Duration, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// Begun returns the steps that have begun, typed commands among them, without their results.
+func (r *Run) Begun() (all []StepResult) {
+	for _, run := range r.steps.list {
+		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
+	}
+	return all
 }
 
 // Line is a command as somebody has typed it.
@@ -370,6 +379,9 @@ func (r *Run) Save(savedBy string) ([]byte, error) {
 	}
 	if len(steps) > 0 {
 		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
+	}
+	if len(r.received) > 0 {
+		file = append(file, yaml.MapItem{Key: "clients", Value: outside.Recording(r.received)})
 	}
 	var notes []yaml.MapSlice
 	for _, n := range s.Notes {

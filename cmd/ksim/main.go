@@ -100,6 +100,8 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 		command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
 		command("merge <file>...", &mergeOptions{}), command("lose [target]...", &studies.Lose{Run: studies.Run{Runs: 1}}),
 		command("verify <expected> [file]...", &studies.Verify{}))
+	in("run", command("serve [scenario]", &serveOptions{clientOptions: clientOptions{Speed: 1}}),
+		command("test [scenario] -- [command]...", &testOptions{clientOptions{Speed: 1}}))
 	in("write", command("new <name>", &newOptions{}), command("show <scenario>", cli.Func(show)),
 		command("lint <scenario>...", &lintOptions{}), command("check <scenario>...", &studies.Check{Seeds: 5}),
 		command("shrink <scenario>", &studies.Shrink{}), command("schema", cli.Func(schema)),
@@ -221,7 +223,7 @@ func commandLimits() fence.Limits {
 // fenced runs a command in a child process within limits if it reads files, which strangers may have written. Built-in
 // scenarios need none, grade has processes of its own, and a person at a prompt can end what takes too long.
 func fenced(s *cli.Streams, c *cobra.Command, args []string) {
-	if s.Stdout == nil || fence.Inside() || slices.Contains([]string{grading.Worker, "grade", "play"}, c.Name()) {
+	if s.Stdout == nil || fence.Inside() || slices.Contains([]string{grading.Worker, "grade", "play", "serve", "test"}, c.Name()) {
 		return
 	}
 	files := filesOf(s, c, args)

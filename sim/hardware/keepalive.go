@@ -181,3 +181,14 @@ func (cc *clientConn) listen() {
 	}
 	cc.health = cc.conn.scope.AfterRun(tcpKeepAlive, "TCP keepalive", cc)
 }
+
+// Silent reports whether nothing that is sent now would be answered, however long one waits: a link on the way is cut,
+// or a machine or a process there is off or frozen. Proxies are followed. It is for observers.
+func (c *Conn) Silent() bool {
+	for end := c; end != nil; end = end.peer.next {
+		if end.Unacknowledged() || end.peer.scope.Frozen() {
+			return true
+		}
+	}
+	return false
+}

@@ -237,3 +237,23 @@ func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
 	f.From, f.Source, f.Protocol = p.machine, cmp.Or(p.Source, p.machine.ip), cmp.Or(p.Protocol, "TCP")
 	return p.machine.dc.filter(f)
 }
+
+// Refuses reports whether a dial from the machine to an address would be refused now. It is for observers, and changes
+// nothing. It knows the addresses of machines, and those that move between them; for others it returns false.
+func (m *Machine) Refuses(addr string) bool {
+	host, port, err := SplitAddress(addr)
+	if err != nil {
+		return false
+	}
+	targets, net := []*Machine{m.dc.byName[m.Lookup(host)]}, &m.dc.net
+	if shared := m.dc.floating[m.Lookup(host)]; shared != nil {
+		targets = shared.holders
+	}
+	return len(targets) > 0 && !slices.ContainsFunc(targets, func(to *Machine) bool {
+		if to == nil {
+			return true
+		}
+		closed := to.answers() && to.listeners[port] == nil && !net.cut(m, to) && !net.cut(to, m)
+		return !closed && !net.rejects(m, to) && !net.rejects(to, m)
+	})
+}

@@ -252,6 +252,8 @@ func Flags(c *cobra.Command, options any, text string) {
 				*to = &n
 				return err
 			})
+		case *Speed:
+			f.Var(to, flag, usage)
 		case *Choice: // of the values that stand behind a colon
 			_, names, _ := strings.Cut(usage, ": ")
 			values := strings.Split(names, ", ")

@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ksim/cmd/ksim/memory"
@@ -22,6 +24,24 @@ type Driver struct {
 	Exam    string // name of the exam that the drill belongs to; "": none
 	Watched bool   // from the start, though there may be a drill, too
 }
+
+// Speed is how many times as fast as in life time passes. It is the value of a flag.
+type Speed float64
+
+// Set reads the flag.
+func (s *Speed) Set(text string) error {
+	const most = 100_000 // chosen: more than any cluster can be played at
+	speed, err := strconv.ParseFloat(text, 64)
+	if *s = Speed(speed); err != nil || !(speed >= 0 && speed <= most) {
+		return fmt.Errorf("--speed: %q, want a number from 0 to %d", text, most)
+	}
+	return nil
+}
+
+func (s *Speed) String() string { return fmt.Sprint(float64(*s)) }
+
+// Type names the value in the help.
+func (*Speed) Type() string { return "number" }
 
 // Open plays a scenario until somebody can drive it. Its seed is that of the command line, of the student, or its own.
 func (o *Driver) Open(in Input) *session.Session {

@@ -9,13 +9,15 @@ import (
 	"ksim/cmd/ksim/story/printable"
 	"ksim/scenarios"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/outside"
 	"ksim/sim/shell"
 )
 
 // Act is something that the user did: a command, Ctrl-C, or the order to run the rest of the scenario.
 type Act struct {
-	At    time.Duration // since the start, in whole milliseconds unless it Waits
-	Waits bool          // typed when the one before has ended; then time stands still until it has ended itself
+	At     time.Duration    // since the start, in whole milliseconds unless it Waits
+	Waits  bool             // typed when the one before has ended; then time stands still until it has ended itself
+	Client *outside.Message // what a real client did; nil: the act was typed
 	scenarios.Line
 }
 
@@ -127,6 +129,10 @@ func (r *Run) finish(stop func() bool) {
 
 // perform does an act at its time. If the act waits, it plays until its command has ended.
 func (r *Run) perform(a Act, stop func() bool) {
+	if a.Client != nil {
+		r.receive(a)
+		return
+	}
 	if a.Waits {
 		r.finish(nil)
 	}
@@ -161,7 +167,7 @@ func (r *Run) perform(a Act, stop func() bool) {
 
 // Acted reports whether the user has done anything but watch. Until then, the scenario goes on by itself.
 func (r *Run) Acted() bool {
-	return slices.ContainsFunc(r.Acts, func(a Act) bool { return a.Run != ctrlC && !Watches(a.Run) })
+	return slices.ContainsFunc(r.Acts, func(a Act) bool { return a.Client == nil && a.Run != ctrlC && !Watches(a.Run) })
 }
 
 // begin types a command. If another one still runs in the terminal, it gets a second one.

@@ -103,6 +103,9 @@ func Replayed(scenario *scenarios.Scenario, options Options) (*scenarios.Scenari
 	return scenarios.Parse(scenarios.Source{Name: scenario.Name, Data: s.Save()})
 }
 
+// Seed returns the seed of the session.
+func (s *Session) Seed() uint64 { return s.options.Seed }
+
 // Close ends all runs.
 func (s *Session) Close() {
 	s.drop()
@@ -396,6 +399,9 @@ func (r *Run) Coming() []scenarios.Step {
 	}
 	return r.run.Coming()
 }
+
+// Begun returns the steps that have begun, typed commands among them.
+func (r *Run) Begun() []scenarios.StepResult { return r.run.Begun() }
 
 // LeftBehind returns the steps that will not run because a command was typed.
 func (r *Run) LeftBehind() []scenarios.Step { return r.run.LeftBehind() }

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"mvdan.cc/sh/v3/syntax"
+
+	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/serve"
+	"ksim/cmd/ksim/session"
+	"ksim/cmd/ksim/story"
+	"ksim/scenarios"
+	"ksim/sim/shell"
+)
+
+// The commands in this file open a cluster to real programs: ksim serve and ksim test.
+
+// clientOptions is what both are asked.
+type clientOptions struct {
+	cli.Driver
+	Speed cli.Speed
+	Save  cli.File
+}
+
+// listen opens a session with its ports. Its clocks show the real time, unless the scenario sets them.
+func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
+	in := o.Load(word)[0]
+	o.Save.Check([]cli.Input{in})
+	cli.Refuse(in.Sealed(), "%s is sealed for learners: it opens with ksim drill or ksim play only", in.Word)
+	if in.Cluster.Clock.IsZero() && in.Messages == nil {
+		o.Set = append(o.Set, "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
+		in = o.Load(word)[0]
+	}
+	in.Moment.Script = true
+	f := o.Open(in)
+	server, err := serve.Listen(f, folder)
+	cli.Refuse(err != nil, "%v", err)
+	if o.Speed > 1 {
+		s.Note("warning: at --speed %g, a client's lease of 15 s ends after %.3g s of real time in the cluster's eyes, "+
+			"and ages that clients compute are wrong", o.Speed, 15/o.Speed)
+	}
+	return f, server
+}
+
+func (o *clientOptions) save(s *cli.Streams, f *session.Session) {
+	if o.Save.Path != "" {
+		o.Save.Write(func(w io.Writer) { cli.Got(w.Write(f.Save())) })
+		s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
+	}
+}
+
+type serveOptions struct {
+	clientOptions
+	Dir string
+}
+
+// Do serves a cluster until Ctrl-C.
+func (o *serveOptions) Do(s *cli.Streams, args []string) {
+	f, server := o.listen(s, append(args, "sandbox")[0], o.Dir)
+	defer f.Close()
+	defer server.Close()
+	pressed, release := s.Keys.Take()
+	defer release()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
+
+	s.Note("%s\nThe cluster is ready. In another terminal, type:\n", story.Describe(f.Scenario.Spec))
+	fmt.Fprintf(s.Out, "%s\n%s\n", exported(server.Folder.Kubectl), exported(server.Folder.Etcdctl))
+	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. Ctrl-C ends it.",
+		f.Scenario.Spec.FirstControlPlane())
+	f.Terminal = &shell.Live{Stdout: s.Err, Stderr: s.Err}
+	typed, told := make(chan string), 0
+	go readCommands(ctx, s.In, typed)
+	server.Run(ctx, float64(o.Speed), func() {
+		if pressed() || len(ended) > 0 {
+			stop()
+		}
+		for _, step := range f.Begun()[told:] {
+			s.Note("%s $ %s", scenarios.Clock(step.T), story.FirstLine(step.Command))
+			told++
+		}
+		if !f.Busy() {
+			select {
+			case command := <-typed:
+				f.Type(command)
+			default:
+			}
+		}
+	})
+	o.save(s, f)
+}
+
+// exported returns the line that sets variables in a shell.
+func exported(variables []string) string {
+	line := "export"
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		line += " " + name + "=" + cli.Got(syntax.Quote(value, syntax.LangPOSIX))
+	}
+	return line
+}
+
+// readCommands reads commands of the simulation until the input ends.
+func readCommands(ctx context.Context, from io.Reader, typed chan<- string) {
+	cli.ReadInBackground()
+	for lines, begun := bufio.NewScanner(from), ""; lines.Scan(); {
+		var commands []string
+		commands, begun = shell.Commands(begun + lines.Text() + "\n")
+		for _, command := range commands {
+			select {
+			case typed <- command:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+type testOptions struct{ clientOptions }
+
+// Do runs a command against a fresh cluster, and then judges the scenario.
+func (o *testOptions) Do(s *cli.Streams, args []string) {
+	dash := s.Command.ArgsLenAtDash()
+	cli.Refuse(dash < 0 || dash > 1 || dash == len(args),
+		"ksim test wants at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
+	command := exec.Command(args[dash], args[dash+1:]...)
+	cli.Refuse(command.Err != nil, "%s: no such program is on the PATH", args[dash])
+	f, server := o.listen(s, append(args[:dash:dash], "sandbox")[0], "")
+	defer f.Close()
+	defer server.Close()
+	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
+	command.Env = slices.Concat(os.Environ(), server.Folder.Kubectl, server.Folder.Etcdctl,
+		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(server.Folder.Path, "cache")})
+	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
+	defer release()
+	err := command.Start()
+	cli.Refuse(err != nil, "%v", err)
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		err = command.Wait()
+		stop()
+	}()
+	server.Run(ctx, float64(o.Speed), nil)
+	<-ctx.Done()
+	server.Deliver()
+	o.save(s, f)
+	var failed *exec.ExitError
+	if errors.As(err, &failed) {
+		cli.Exit(statusOf(failed), "")
+	}
+	cli.Must(err)
+	if len(f.Scenario.Expect) > 0 || len(f.Scenario.Steps) > 0 {
+		if left := f.Coming(); len(left) > 0 {
+			s.Note("warning: the command ended at %s, before the step %q began", scenarios.Clock(f.Now()), left[0].Name)
+		}
+		run := cli.Got(serve.Judge(f))
+		for _, e := range run.Expectations {
+			s.Note("%s  %s  %s", e.Verdict, e.Name, e.Evidence())
+		}
+		cli.Verdict(run.Passed)
+	}
+}
+
+// statusOf returns the exit status of a command as a shell has it: 128 and its number for a signal.
+func statusOf(failed *exec.ExitError) int {
+	if status, known := failed.Sys().(syscall.WaitStatus); known && status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return failed.ExitCode()
+}

@@ -1,0 +1,6 @@
+package scenarios
+
+import "ksim/sim/outside"
+
+// protocols are left out of the engine for browsers: no real client can reach it, and they are large.
+func protocols() map[string]outside.Protocol { return nil }

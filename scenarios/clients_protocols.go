@@ -1,0 +1,14 @@
+//go:build !js
+
+package scenarios
+
+import (
+	"ksim/sim/outside"
+	"ksim/sim/outside/etcdapi"
+	"ksim/sim/outside/kubeapi"
+)
+
+// protocols are what real clients can speak.
+func protocols() map[string]outside.Protocol {
+	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol, outside.Etcd: etcdapi.Protocol}
+}

@@ -1,0 +1,91 @@
+package outside
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// line is a Message in a recording. A body that is no text is in Binary.
+type line struct {
+	At         string `json:"at"`
+	Does       Action `json:"does"`
+	Connection int    `json:"connection"`
+	Call       int    `json:"call,omitempty"`
+	API        string `json:"api,omitempty"`
+	Address    string `json:"address,omitempty"`
+	Method     string `json:"method,omitempty"`
+	URL        string `json:"url,omitempty"`
+	Header     Header `json:"header,omitempty"`
+	Streams    bool   `json:"streams,omitempty"`
+	Body       string `json:"body,omitempty"`
+	Binary     []byte `json:"base64,omitempty"`
+}
+
+// Recording returns messages as text, with one JSON object on each line.
+func Recording(messages []*Message) string {
+	var text bytes.Buffer
+	out := json.NewEncoder(&text)
+	out.SetEscapeHTML(false)
+	for _, m := range messages {
+		l := line{m.At.String(), m.Does, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streams,
+			m.Body, nil}
+		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, unprintable) {
+			l.Body, l.Binary = "", []byte(m.Body)
+		}
+		_ = out.Encode(l) // it has only strings and numbers
+	}
+	return text.String()
+}
+
+// unprintable reports whether a character would make a recording hard to read, or is not allowed in YAML.
+func unprintable(r rune) bool {
+	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff
+}
+
+// ReadRecording reads what Recording has written. An error names the line, counted from 1.
+func ReadRecording(text string) (messages []*Message, err error) {
+	number, last := 0, time.Duration(0)
+	for text := range strings.Lines(text) {
+		if number++; strings.TrimSpace(text) == "" {
+			continue
+		}
+		m, err := readLine(text)
+		if err == nil && m.At < last {
+			err = fmt.Errorf("at: %s is before the line above (%s)", m.At, last)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
+		messages, last = append(messages, m), m.At
+	}
+	return messages, nil
+}
+
+func readLine(text string) (*Message, error) {
+	var l line
+	in := json.NewDecoder(strings.NewReader(text))
+	in.DisallowUnknownFields()
+	if err := in.Decode(&l); err != nil {
+		return nil, fmt.Errorf("want a JSON object as ksim serve --save writes it: %w", err)
+	}
+	at, err := time.ParseDuration(l.At)
+	actions := []Action{Connect, Request, Send, Finish, Cancel, Close}
+	switch {
+	case err != nil || at <= 0:
+		return nil, fmt.Errorf("at: %q, want a time after the start, such as 1m5.2s", l.At)
+	case !slices.Contains(actions, l.Does):
+		return nil, fmt.Errorf("does: %q, want one of %s", l.Does, actions)
+	case l.Does == Connect && l.API != Kubernetes && l.API != Etcd:
+		return nil, fmt.Errorf("api: %q, want %s or %s", l.API, Kubernetes, Etcd)
+	case l.Does == Request && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
+		return nil, errors.New("a request needs a method, and a url that begins with /")
+	}
+	return &Message{at, l.Does, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streams,
+		l.Body + string(l.Binary)}, nil
+}
