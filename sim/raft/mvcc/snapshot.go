@@ -1,5 +1,10 @@
 package mvcc
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Snapshot is a store at one moment. It never changes, and costs next to nothing to take.
 type Snapshot struct {
 	history   *history // with a tree of its own
@@ -40,6 +45,27 @@ func (p *Snapshot) Versions() int {
 		}
 	})
 	return n
+}
+
+// CompactRevision returns the revision of the newest compaction, 0 if there was none.
+func (p *Snapshot) CompactRevision() int64 { return p.compacted }
+
+// Leases returns the snapshot's leases by ID. The list must not be changed.
+func (p *Snapshot) Leases() []Lease { return p.leases }
+
+// Each calls fn for each version of a key that compaction has left, in the order of their revisions. A deletion has
+// Version 0.
+func (p *Snapshot) Each(fn func(*KeyValue)) {
+	s := p.Store()
+	if p.compacted > 0 {
+		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted}) // cannot fail at that revision
+		old = slices.DeleteFunc(old, func(kv *KeyValue) bool { return kv.ModRevision == p.compacted })
+		slices.SortStableFunc(old, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
+		for _, kv := range old {
+			fn(kv)
+		}
+	}
+	s.history.each(p.compacted, func(c *change) { fn(c.kv) })
 }
 
 // Store returns a new store with the content of the snapshot.

@@ -1,0 +1,99 @@
+package dbfile
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// Begins reports whether a file begins as a database does. It looks at the first 20 bytes.
+func Begins(file []byte) bool {
+	return len(file) >= pageHeaderSize+4 && decode[uint32](file[pageHeaderSize:]) == magic
+}
+
+// Change is a version of a key.
+type Change struct {
+	Key, Value []byte
+	Revision   int64
+	Deleted    bool
+}
+
+// Read calls fn for each version of a key in a file, the oldest first, and stops at fn's first error. The file is a
+// saved snapshot, or a copy of member/snap/db, which has no hash at its end. Errors: it is cut off or damaged.
+func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
+	pages, err := openPages(file, size)
+	if err != nil {
+		return err
+	}
+	if err := checkHash(file, size); err != nil {
+		return err
+	}
+	var before []byte
+	return pages.bucket("key", func(r record) error {
+		deleted := len(r.key) == revisionSize+1 && r.key[revisionSize] == tombstone
+		if len(r.key) != revisionSize && !deleted || bytes.Compare(r.key, before) <= 0 {
+			return damaged("its revisions are out of order")
+		}
+		before = r.key
+		c := Change{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
+		switch {
+		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision leaves such a record
+			return nil
+		case !c.decode(r.value):
+			return damaged("revision %d cannot be read", c.Revision)
+		}
+		return fn(c)
+	})
+}
+
+// checkHash compares a file with the hash at its end, if it has one (client/v3/snapshot/v3_snapshot.go hasChecksum).
+func checkHash(file io.ReaderAt, size int64) error {
+	const sector = 512 // pages are multiples of it
+	switch rest := size % sector; rest {
+	case 0:
+		return nil
+	case sha256.Size:
+	default:
+		return fmt.Errorf("the etcd snapshot is cut off or damaged: it ends with %d bytes that are no page and no hash",
+			rest)
+	}
+	found, saved := sha256.New(), make([]byte, sha256.Size)
+	if _, err := io.Copy(found, io.NewSectionReader(file, 0, size-sha256.Size)); err != nil {
+		return err
+	}
+	if n, err := file.ReadAt(saved, size-sha256.Size); n < len(saved) {
+		return err
+	}
+	if !bytes.Equal(found.Sum(nil), saved) {
+		return damaged("its content does not match the SHA-256 at its end")
+	}
+	return nil
+}
+
+// decode takes the key and the value from an mvccpb.KeyValue, and reports whether it is one.
+func (c *Change) decode(b []byte) bool {
+	for len(b) > 0 {
+		field, kind, n := protowire.ConsumeTag(b)
+		if n < 0 || kind != protowire.BytesType && kind != protowire.VarintType {
+			return false
+		}
+		b = b[n:]
+		switch {
+		case kind == protowire.BytesType && field == fieldKey:
+			c.Key, n = protowire.ConsumeBytes(b)
+		case kind == protowire.BytesType && field == fieldValue:
+			c.Value, n = protowire.ConsumeBytes(b)
+		default:
+			n = protowire.ConsumeFieldValue(field, kind, b)
+		}
+		if n < 0 {
+			return false
+		}
+		b = b[n:]
+	}
+	return len(c.Key) > 0
+}

@@ -1,0 +1,180 @@
+// Package dbfile writes and reads the files of real etcd databases: what etcdctl snapshot save stores, and what a
+// member keeps in member/snap/db.
+//
+// It does not use the library bbolt. That needs a file of the host, lays out its pages in the order of a Go map, and
+// trusts what it reads: a damaged file makes it panic or loop.
+//
+// What always holds: the same database gives the same bytes. Reading takes time in proportion to the size of the file,
+// whatever is in it.
+//
+// Start reading at Write and at Read. pages.go has the format of bbolt.
+package dbfile
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"ksim/sim"
+	"ksim/sim/raft"
+	"ksim/sim/raft/mvcc"
+)
+
+// Models the file of an etcd snapshot (server/storage/schema, server/storage/mvcc/revision.go, v3.6). Leaves out: free
+// pages and bytes that are only counted, so the file is smaller than the member says; the passwords of etcd's users,
+// who can only sign in with a certificate after a real restore.
+
+// Write returns the file that etcdctl snapshot save stores of a database. Its last 32 bytes are the SHA-256 of the
+// others.
+func Write(db *raft.Database) []byte {
+	c := db.Contents()
+	buckets := authBuckets(c)
+	buckets["key"], buckets["meta"] = versions(c.Store), meta(c, db.Version())
+	for _, name := range []string{"alarm", "cluster", "lease", "members", "members_removed"} {
+		buckets[name] = nil
+	}
+	put := func(bucket string, key, value []byte) {
+		buckets[bucket] = append(buckets[bucket], record{key: key, value: value})
+	}
+	for _, a := range c.Alarms {
+		put("alarm", message{}.number(1, int64(a.MemberID)).number(2, int64(a.Alarm)), nil)
+	}
+	if c.ClusterVersion != "" {
+		put("cluster", []byte("clusterVersion"), []byte(c.ClusterVersion))
+	}
+	for _, l := range c.Store.Leases() {
+		put("lease", bigEndian(uint64(l.ID)), message{}.number(1, l.ID).number(2, l.TTL))
+	}
+	for _, m := range c.Members {
+		put("members", strconv.AppendUint(nil, m.ID, 16),
+			asJSON(member{m.ID, m.PeerURLs, m.IsLearner, m.Name, m.ClientURLs}))
+	}
+	for _, id := range c.Removed {
+		put("members_removed", strconv.AppendUint(nil, id, 16), []byte("removed"))
+	}
+	file := writePages(buckets)
+	sum := sha256.Sum256(file)
+	return append(file, sum[:]...)
+}
+
+// member is a member as etcd stores it.
+type member struct {
+	ID         uint64   `json:"id"`
+	PeerURLs   []string `json:"peerURLs"`
+	IsLearner  bool     `json:"isLearner,omitempty"`
+	Name       string   `json:"name,omitempty"`
+	ClientURLs []string `json:"clientURLs,omitempty"`
+}
+
+// The key of a version is its revision, an underscore, and its number within the transaction. The key of a deletion has
+// a letter more.
+const (
+	revisionSize = 8 + 1 + 8
+	tombstone    = 't'
+)
+
+func revisionKey(main, sub int64) []byte {
+	return append(append(bigEndian(uint64(main)), '_'), bigEndian(uint64(sub))...)
+}
+
+// The fields of mvccpb.KeyValue.
+const (
+	fieldKey protowire.Number = iota + 1
+	fieldCreateRevision
+	fieldModRevision
+	fieldVersion
+	fieldValue
+	fieldLease
+)
+
+// versions returns the records of the bucket "key".
+func versions(store *mvcc.Snapshot) (records []record) {
+	var main, sub int64
+	store.Each(func(kv *mvcc.KeyValue) {
+		if sub++; kv.ModRevision != main {
+			main, sub = kv.ModRevision, 0
+		}
+		key, value := revisionKey(main, sub), message{}.bytes(fieldKey, kv.Key)
+		if kv.Version == 0 {
+			key = append(key, tombstone)
+		} else {
+			value = value.number(fieldCreateRevision, kv.CreateRevision).number(fieldModRevision, kv.ModRevision).
+				number(fieldVersion, kv.Version).bytes(fieldValue, kv.Value()).number(fieldLease, kv.Lease)
+		}
+		records = append(records, record{key: key, value: value})
+	})
+	return records
+}
+
+// meta returns the records of the bucket "meta", as that version of etcd has them.
+func meta(c *raft.Contents, version string) []record {
+	records := []record{named("consistent_index", bigEndian(c.Index))}
+	if compacted := c.Store.CompactRevision(); compacted > 0 {
+		at := revisionKey(compacted, 0)
+		records = append(records, named("scheduledCompactRev", at), named("finishedCompactRev", at))
+	}
+	if version >= "3.5" {
+		records = append(records, named("term", bigEndian(c.Term)), named("confState", asJSON(c.ConfState)))
+	}
+	if version >= "3.6" {
+		records = append(records, named("storageVersion", []byte(version)))
+	}
+	return records
+}
+
+// authBuckets returns the buckets of users and roles (api/authpb/auth.proto).
+func authBuckets(c *raft.Contents) map[string][]record {
+	auth := []record{named("authRevision", bigEndian(c.AuthRevision))}
+	if c.AuthEnabled {
+		auth = append(auth, named("authEnabled", []byte{1}))
+	}
+	var users, roles []record
+	for _, u := range c.Users {
+		user := message{}.bytes(1, []byte(u.Name))
+		for _, role := range u.Roles {
+			user = user.bytes(3, []byte(role))
+		}
+		if u.NoPassword {
+			user = user.bytes(4, message{}.number(1, 1))
+		}
+		users = append(users, named(u.Name, user))
+	}
+	for _, r := range c.Roles {
+		role := message{}.bytes(1, []byte(r.Name))
+		for _, p := range r.Permissions {
+			role = role.bytes(2, message{}.number(1, int64(p.Type)).bytes(2, p.Key).bytes(3, p.RangeEnd))
+		}
+		roles = append(roles, named(r.Name, role))
+	}
+	return map[string][]record{"auth": auth, "authUsers": users, "authRoles": roles}
+}
+
+func named(key string, value []byte) record { return record{key: []byte(key), value: value} }
+
+func bigEndian(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+func asJSON(value any) []byte {
+	text, err := json.Marshal(value)
+	sim.Assert(err == nil, "%T cannot be written as JSON: %v", value, err)
+	return text
+}
+
+// message is a protobuf message that is being written. Fields that are empty or zero are left out.
+type message []byte
+
+func (m message) number(field protowire.Number, n int64) message {
+	if n == 0 {
+		return m
+	}
+	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), uint64(n))
+}
+
+func (m message) bytes(field protowire.Number, b []byte) message {
+	if len(b) == 0 {
+		return m
+	}
+	return protowire.AppendBytes(protowire.AppendTag(m, field, protowire.BytesType), b)
+}
