@@ -22,6 +22,9 @@ var (
 var mapped = slices.Concat(resources[:], []*Resource{SelfSubjectReviews, TokenReviews, LocalSubjectAccessReviews,
 	SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
 
+// Reviews returns the resources that answer questions.
+func Reviews() []*Resource { return mapped[len(resources):] }
+
 func review[T any, P interface {
 	*T
 	Object

@@ -62,7 +62,8 @@ type Request struct {
 	Namespace   string
 	Name        string
 	// /livez, /readyz, /healthz, /version ...; of a pod's log and exec: the container and its options, c?tailLines=5.
-	Path string
+	Path   string
+	Accept string // the header, for a path whose answer has several forms
 
 	Object    Object // body of create and update, also of binding and eviction
 	Patch     []byte
@@ -126,6 +127,7 @@ type Response struct {
 	RemainingItems  *int64
 	Status          int    // HTTP status
 	Body            string // of non-resource paths
+	ContentType     string // of Body; "": plain text
 	Warnings        []string
 	// Release is that of the API server that answered. It stands for what a client has by discovery: which types there
 	// are, in which versions, and how the server prints their tables.

@@ -28,6 +28,9 @@ type serving struct {
 // pkg/registry/*/rest/storage_*.go, v1.11 to v1.37; kubernetes.io/docs/reference/using-api/deprecation-guide. The
 // newest version of a resource comes first.
 var servings = [...]serving{
+	{"v1", 0, 0, list(Events)},
+	{"events.k8s.io/v1", 19, 0, list(Events)},
+	{"events.k8s.io/v1beta1", 0, 24, list(Events)},
 	{"extensions/v1beta1", 0, 15, list(Deployments, DaemonSets, ReplicaSets, NetworkPolicies, PodSecurityPolicies)},
 	{"apps/v1beta2", 0, 15, list(Deployments, DaemonSets, ReplicaSets, StatefulSets, ControllerRevisions)},
 	{"apps/v1beta1", 0, 15, list(Deployments, StatefulSets, ControllerRevisions)},

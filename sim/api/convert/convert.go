@@ -10,6 +10,8 @@ func Reshapes(apiVersion, kind string) bool {
 		return apiVersion != "networking.k8s.io/v1"
 	case "HorizontalPodAutoscaler":
 		return apiVersion == "autoscaling/v1" || apiVersion == "autoscaling/v2beta1"
+	case "Event":
+		return apiVersion != "v1"
 	case "EndpointSlice":
 		return apiVersion == "discovery.k8s.io/v1beta1"
 	case "CustomResourceDefinition":
@@ -34,12 +36,22 @@ func Shape(apiVersion, kind string, raw map[string]any) {
 		}
 	case kind == "HorizontalPodAutoscaler":
 		autoscalerV2beta1(spec)
+	case kind == "Event":
+		for _, names := range eventFields {
+			move(raw, names[0], names[1])
+		}
 	case kind == "EndpointSlice":
 		endpointSlice(raw)
 	case kind == "CustomResourceDefinition":
 		definition(spec)
 	}
 }
+
+// eventFields has the names that differ between an Event of events.k8s.io and one of the core group
+// (pkg/apis/events/v1/conversion.go).
+var eventFields = [...][2]string{{"regarding", "involvedObject"}, {"note", "message"}, {"deprecatedSource", "source"},
+	{"deprecatedFirstTimestamp", "firstTimestamp"}, {"deprecatedLastTimestamp", "lastTimestamp"},
+	{"deprecatedCount", "count"}, {"reportingController", "reportingComponent"}}
 
 // move takes a value from one key to another if it is there and the other is free.
 func move(m map[string]any, from, to string) {

@@ -19,7 +19,7 @@ import (
 // Models the aggregation layer (kube-aggregator pkg/apiserver/handler_proxy.go, pkg/controllers/status, v1.36):
 // requests of metrics.k8s.io go to a ready endpoint of the Service that its APIService names, as with
 // --enable-aggregator-routing. The condition Available is worked out when an APIService is read. Leaves out: requests
-// of other groups, discovery, the APIServices of built-in groups, watching that condition.
+// of other groups, the APIServices of built-in groups, watching that condition.
 
 // passOnMetrics answers a request of the metrics API.
 func (s *Server) passOnMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {

@@ -26,7 +26,6 @@ import (
 type custom struct {
 	registries map[schema.GroupResource]*registry
 	known      map[string]*knownDefinition // by the names of definitions
-	cache      *watchCache                 // of the definitions, for discovery; nil: no real client has asked yet
 	working    bool                        // on conditions and finalizers of definitions
 	again      bool                        // something changed meanwhile
 	watching   bool                        // etcd tells of each change of a definition

@@ -12,6 +12,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/discovery"
 	"ksim/sim/api/metrics"
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
@@ -20,7 +21,7 @@ import (
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
 // pkg/storage/storagebackend/factory/etcd3.go, v0.36): checks in their order, etcd's with a time-out and a rate limit.
 // The list of checks is that of a server v1.36 without RBAC's hook, which readiness waits for without naming it. Leaves
-// out: metrics, OpenAPI, discovery documents, profiling.
+// out: metrics, profiling.
 
 // etcdProbeKey is what the etcd checks read (factory/etcd3.go Probe: "health" below the prefix).
 const etcdProbeKey = "/registry/health"
@@ -105,11 +106,14 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 	path, query, _ := strings.Cut(r.Path, "?")
 	name, single, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	_, measures := metrics.Parse(path)
+	document, discovers := discovery.Parse(path)
 	switch {
+	case discovers:
+		s.serveDiscovery(call, r, document)
 	case measures:
 		s.scope.Begin("request", func(p *sim.Proc) { s.passOnMetrics(p, call, r) })
 	case path == "/version":
-		call.Reply(&api.Response{Status: 200, Body: s.version(), Release: s.release})
+		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.version(), Release: s.release})
 	case path == componentStatusPath:
 		s.scope.Begin("request", func(p *sim.Proc) { call.Reply(s.componentStatuses(p)) })
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):

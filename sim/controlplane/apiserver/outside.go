@@ -2,53 +2,18 @@ package apiserver
 
 import (
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/hardware"
 )
 
-// Models what only real clients ask of an API server: its custom resources, which it knows from an informer
-// (apiextensions-apiserver pkg/apiserver/customresource_discovery_controller.go, v0.36), the headers of a watch, and
-// watches with initial events (apiserver pkg/storage/cacher/cacher.go, v0.36). Leaves out: that informer before the
-// first real client has connected.
-
-// firstDefinitions is how long the first real client waits for the informer of definitions. chosen.
-const firstDefinitions = time.Second
+// Models what only real clients ask of an API server: the headers of a watch, and watches with initial events
+// (apiserver pkg/storage/cacher/cacher.go, v0.36).
 
 // forPeople reports whether anybody looks at the warnings and conditions that the cluster's components ignore.
 func (q *request) forPeople() bool { return q.Outside || strings.HasPrefix(q.UserAgent, "kubectl/") }
-
-// discover answers with the server's release and its custom resources.
-func (s *Server) discover(call *hardware.Call) {
-	if s.custom.cache == nil {
-		s.custom.cache = newWatchCache(s, api.CustomResourceDefinitions, s.newEtcdClient())
-		s.custom.cache.run()
-	}
-	c := s.custom.cache
-	answer := func() {
-		resp := &api.Response{Status: 200, Release: s.release, Date: s.process.Machine().Clock().Now(),
-			Syncing: c.listed == 0}
-		for _, key := range sortedKeys(c.objects) {
-			known := s.establishedBy(strings.TrimPrefix(key, c.resource.Prefix), c.get(key).kv)
-			for i := 0; known != nil && i < len(known.definition.Spec.Versions); i++ {
-				if r := known.resources[known.definition.Spec.Versions[i].Name]; r != nil {
-					resp.Custom = append(resp.Custom, r)
-				}
-			}
-		}
-		call.Reply(resp)
-	}
-	if until := c.notReadyAt.Add(firstDefinitions); c.listed == 0 && s.kernel.Now() < until {
-		c.onReady(answer)
-		s.scope.At(until, "discovery", answer) // the second answer does nothing
-		return
-	}
-	answer()
-}
 
 // accept tells a real client that its watch is open.
 func (q *request) accept() {

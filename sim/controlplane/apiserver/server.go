@@ -51,7 +51,8 @@ type Server struct {
 	etcd          etcdClient // of what is no resource: compaction, leases of endpoints
 	etcdCluster   uint64     // who answered it last
 	registries    map[*api.Resource]*registry
-	custom        custom        // what CustomResourceDefinitions make
+	custom        custom // what CustomResourceDefinitions make
+	catalog       catalog
 	caches        []*watchCache // in the order of the API's resources
 	unreadyCaches int
 	eventLeases   eventLeases

@@ -7,7 +7,7 @@ import (
 	"ksim/sim/api/route"
 )
 
-// servePath answers a path that is not that of a resource: health, the version, metrics.k8s.io.
+// servePath answers a path that is not that of a resource: health, the version, discovery, metrics.k8s.io.
 func (x *exchange) servePath() error {
 	if x.route.Method != "GET" && x.route.Method != "HEAD" {
 		if x.route.Resource != "" {
@@ -19,7 +19,7 @@ func (x *exchange) servePath() error {
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query
 	}
-	return x.passOn(&api.Request{Verb: api.Get, Path: path})
+	return x.passOn(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
 }
 
 // passOn sends a request whose answer is a text, and writes that.
@@ -32,6 +32,8 @@ func (x *exchange) passOn(r *api.Request) error {
 	switch {
 	case resp.Status == 404 && r.Resource == nil && x.route.Resource != "":
 		return route.NotFound()
+	case resp.ContentType != "":
+		media = resp.ContentType
 	case strings.HasPrefix(resp.Body, "{"):
 		media = mediaJSON
 	}

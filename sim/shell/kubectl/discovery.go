@@ -1,93 +1,56 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
+	"ksim/sim/api/discovery"
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36).
+// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: the groups of APIServices.
 
 // served is a resource as the server tells of it.
 type served struct {
-	name, kind        string
-	gv                schema.GroupVersion
-	short, categories []string
-	verbs             []string
-	namespaced        bool
+	metav1.APIResource
+	gv schema.GroupVersion
 }
 
-// reviews are resources that are not stored: what is created there is answered (pkg/registry/authentication,
-// authorization, core, v1.36). ksim's API servers list them and serve none.
-var reviews = [...]served{
-	{name: "bindings", kind: "Binding", gv: schema.GroupVersion{Version: "v1"}, namespaced: true},
-	{name: componentStatuses.Plural, kind: componentStatuses.GVK.Kind,
-		gv: schema.GroupVersion{Version: "v1"}, short: componentStatuses.ShortNames, verbs: []string{"get", "list"}},
-	{name: "selfsubjectreviews", kind: "SelfSubjectReview", gv: authentication},
-	{name: "tokenreviews", kind: "TokenReview", gv: authentication},
-	{name: "localsubjectaccessreviews", kind: "LocalSubjectAccessReview", gv: authorization, namespaced: true},
-	{name: "selfsubjectaccessreviews", kind: "SelfSubjectAccessReview", gv: authorization},
-	{name: "selfsubjectrulesreviews", kind: "SelfSubjectRulesReview", gv: authorization},
-	{name: "subjectaccessreviews", kind: "SubjectAccessReview", gv: authorization},
-}
-
-var (
-	authentication = schema.GroupVersion{Group: "authentication.k8s.io", Version: "v1"}
-	authorization  = schema.GroupVersion{Group: "authorization.k8s.io", Version: "v1"}
-	eventsV1       = schema.GroupVersion{Group: "events.k8s.io", Version: "v1"}
-)
-
-// selfSubjectReviewsFrom is the release that serves them in v1 first (pkg/controlplane, v1.28).
-const selfSubjectReviewsFrom = 28
-
-// resources lists what the server has, each in its preferred version, by group and name.
-func (k *kubectl) resources() ([]served, error) {
+// catalog finds out what the server serves.
+func (k *kubectl) catalog() (*discovery.Catalog, error) {
 	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return nil, err
 	}
+	preferred, err := k.custom()
+	var custom []*api.Resource
+	for _, res := range preferred {
+		for i, v := range res.Definition.Spec.Versions {
+			if v.Served {
+				custom = append(custom, api.CustomResource(res.Definition, &res.Definition.Spec.Versions[i]))
+			}
+		}
+	}
+	return discovery.Builtin(k.release()).With(custom, nil), err
+}
+
+// preferredResources lists each resource in its preferred version, by group and name.
+func preferredResources(c *discovery.Catalog) []served {
 	var all []served
-	for _, r := range reviews {
-		if r.verbs == nil {
-			r.verbs = []string{"create"}
-		}
-		if r.name != "selfsubjectreviews" || k.release().Minor >= selfSubjectReviewsFrom {
-			all = append(all, r)
+	for _, v := range c.Versions {
+		for _, r := range v.Resources {
+			all = append(all, served{r.APIResource, v.GroupVersion})
 		}
 	}
-	custom, err := k.custom()
-	if err != nil {
-		return nil, err
-	}
-	for _, res := range append(k.release().Resources(), custom...) {
-		verbs := []string{"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"}
-		if res == api.Namespaces {
-			verbs = slices.Delete(verbs, 2, 3)
-		}
-		gv := res.GVK.GroupVersion()
-		if versions := k.release().Versions(res); res.Version == nil && len(versions) > 0 {
-			gv, _ = schema.ParseGroupVersion(versions[0]) // cannot fail: it is a version of ksim's
-		}
-		s := served{name: res.Plural, kind: res.GVK.Kind, gv: gv, short: res.ShortNames, categories: res.Categories,
-			verbs: verbs, namespaced: res.Namespaced}
-		all = append(all, s)
-		if res == api.Events && k.release().Minor >= 19 {
-			s.gv = eventsV1
-			all = append(all, s)
-		}
-	}
-	slices.SortStableFunc(all, func(a, b served) int {
-		if c := strings.Compare(a.gv.Group, b.gv.Group); c != 0 {
-			return c
-		}
-		return strings.Compare(a.name, b.name)
-	})
-	return all, nil
+	order := func(a, b served) int { return cmp.Or(cmp.Compare(a.gv.Group, b.gv.Group), cmp.Compare(a.Name, b.Name)) }
+	slices.SortStableFunc(all, order)
+	return slices.CompactFunc(all, func(a, b served) bool { return order(a, b) == 0 })
 }
 
 func runAPIResources(k *kubectl, args []string) error {
@@ -100,16 +63,16 @@ func runAPIResources(k *kubectl, args []string) error {
 	case format != "" && format != "wide" && format != "name":
 		return usagef("--output %v is not available", format)
 	}
-	all, err := k.resources()
+	c, err := k.catalog()
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(s served) bool { return !k.wantsResource(&s) })
+	all := slices.DeleteFunc(preferredResources(c), func(s served) bool { return !k.wantsResource(&s) })
 	switch sortBy {
 	case "name":
-		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.name, b.name) })
+		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.Name, b.Name) })
 	case "kind":
-		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.kind, b.kind) })
+		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.Kind, b.Kind) })
 	}
 	w := output.Tabs(k.Stdout)
 	defer w.Flush()
@@ -130,18 +93,18 @@ func (k *kubectl) wantsResource(s *served) bool {
 		return slices.ContainsFunc(wanted, func(w string) bool { return !slices.Contains(have, w) })
 	}
 	return (!k.flags.Changed("api-group") || s.gv.Group == k.text("api-group")) &&
-		(!k.flags.Changed("namespaced") || s.namespaced == k.is("namespaced")) &&
-		!lacks(verbs, s.verbs) && !lacks(categories, s.categories)
+		(!k.flags.Changed("namespaced") || s.Namespaced == k.is("namespaced")) &&
+		!lacks(verbs, s.Verbs) && !lacks(categories, s.Categories)
 }
 
 func printResource(w io.Writer, s *served, format string) {
 	if format == "name" {
-		fmt.Fprintln(w, strings.TrimSuffix(s.name+"."+s.gv.Group, "."))
+		fmt.Fprintln(w, strings.TrimSuffix(s.Name+"."+s.gv.Group, "."))
 		return
 	}
-	fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%s", s.name, strings.Join(s.short, ","), s.gv, s.namespaced, s.kind)
+	fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%s", s.Name, strings.Join(s.ShortNames, ","), s.gv, s.Namespaced, s.Kind)
 	if format == "wide" {
-		fmt.Fprintf(w, "\t%s\t%s", strings.Join(s.verbs, ","), strings.Join(s.categories, ","))
+		fmt.Fprintf(w, "\t%s\t%s", strings.Join(s.Verbs, ","), strings.Join(s.Categories, ","))
 	}
 	fmt.Fprintln(w)
 }
@@ -150,18 +113,15 @@ func runAPIVersions(k *kubectl, args []string) error {
 	if len(args) > 0 {
 		return helpf("api-versions", "unexpected arguments: %v", args)
 	}
-	all, err := k.resources()
+	c, err := k.catalog()
 	if err != nil {
 		return err
 	}
-	var versions []string
-	for i := range all {
-		versions = append(versions, all[i].gv.String())
+	var names []string
+	for _, v := range c.Versions {
+		names = append(names, v.String())
 	}
-	for _, res := range k.release().Resources() {
-		versions = append(versions, k.release().Versions(res)...)
-	}
-	slices.Sort(versions)
-	k.Printf("%s\n", strings.Join(slices.Compact(versions), "\n"))
+	slices.Sort(names)
+	k.Printf("%s\n", strings.Join(names, "\n"))
 	return nil
 }

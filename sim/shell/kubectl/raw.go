@@ -12,21 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
-	"ksim/sim/api/metrics"
 	"ksim/sim/userland/program"
 )
 
 // Models kubectl get --raw (pkg/rawhttp, v0.36): the answer as the server wrote it. Leaves out: watches, and
-// what is neither a resource nor about the server's health or version.
+// what is neither a resource nor about the server's health, version or discovery.
 
 func (k *kubectl) raw(path string) error {
 	for _, absent := range [...]string{"/metrics", "/openapi", "/debug", "/logs"} {
 		if strings.HasPrefix(path, absent) {
 			return usagef("%s is not modelled by ksim", absent)
 		}
-	}
-	if q, _ := metrics.Parse(path); q.Resource == "" && strings.HasPrefix(path, "/apis/"+metrics.Group) {
-		return usagef("discovery is not modelled by ksim: ask for /apis/%s/nodes or pods", metrics.GroupVersion)
 	}
 	r := k.requestOf(path)
 	if err := query(r, path); err != nil {

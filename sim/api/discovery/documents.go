@@ -1,0 +1,180 @@
+package discovery
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api"
+)
+
+// Models the documents of discovery (apiserver pkg/endpoints/discovery and its package aggregated, kube-aggregator
+// pkg/apiserver/handler_apis.go, v0.36), as JSON. Leaves out: YAML, protobuf, ETags, and merging what other API servers
+// of the cluster serve.
+
+// The minor releases that serve aggregated discovery by default (KEP-3352).
+const (
+	aggregatedBetaFrom, aggregatedBetaUntil = 27, 32
+	aggregatedFrom                          = 30
+)
+
+const jsonType = "application/json"
+
+// Target is a document of discovery.
+type Target struct {
+	Core bool // it is under /api, not under /apis
+	schema.GroupVersion
+}
+
+// Parse reads a path without its query. ok is false if it is not the path of such a document.
+func Parse(path string) (t Target, ok bool) {
+	parts := strings.Split(strings.Trim(path, "/"), "/")
+	if t.Core = parts[0] == "api"; t.Core {
+		parts = slices.Insert(parts, 1, "")
+	} else if parts[0] != "apis" || slices.Contains(parts, "") {
+		return t, false
+	}
+	ok = len(parts) <= 3
+	parts = append(parts, "", "")
+	t.Group, t.Version = parts[1], parts[2]
+	return t, ok
+}
+
+// Path is where the resources of a version are: /api/v1, /apis/apps/v1.
+func Path(gv schema.GroupVersion) string {
+	if gv.Group == "" {
+		return "/api/" + gv.Version
+	}
+	return "/apis/" + gv.String()
+}
+
+// Answer returns a document, in the form that the header Accept asks for. address is the server's own, with its port.
+func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
+	var doc any
+	contentType, form := jsonType, c.aggregatedVersion(accept)
+	switch v := c.Version(t.GroupVersion); {
+	case v != nil && v.Stale:
+		return &api.Response{Status: 503, Body: "service unavailable\n"}
+	case v != nil:
+		doc = v.list()
+	case t.Version != "":
+	case t.Group != "":
+		for _, g := range c.groups() {
+			if g.Name == t.Group {
+				g.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "APIGroup"}
+				doc = g
+			}
+		}
+	case form != "":
+		doc = c.aggregated(t.Core, form)
+		contentType += ";g=apidiscovery.k8s.io;v=" + form + ";as=APIGroupDiscoveryList"
+	case t.Core:
+		doc = metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"},
+			ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{{ClientCIDR: "0.0.0.0/0", ServerAddress: address}}}
+	default:
+		doc = metav1.APIGroupList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "APIGroupList"}, Groups: c.groups()}
+	}
+	if doc == nil {
+		return &api.Response{Status: 404, Body: "404 page not found\n"}
+	}
+	text, _ := json.Marshal(doc) // cannot fail: the types have only strings and booleans
+	return &api.Response{Status: 200, ContentType: contentType, Body: string(text) + "\n", Release: c.Release}
+}
+
+// aggregatedVersion returns the first version of aggregated discovery that the client accepts and the release serves,
+// or "" if there is none.
+func (c *Catalog) aggregatedVersion(accept string) string {
+	minor := c.Release.Minor
+	for clause := range strings.SplitSeq(strings.ReplaceAll(accept, " ", ""), ",") {
+		says := strings.Split(clause, ";")
+		switch {
+		case !slices.Contains(says, "g=apidiscovery.k8s.io") || !slices.Contains(says, "as=APIGroupDiscoveryList"):
+		case slices.Contains(says, "v=v2") && minor >= aggregatedFrom:
+			return "v2"
+		case slices.Contains(says, "v=v2beta1") && aggregatedBetaFrom <= minor && minor <= aggregatedBetaUntil:
+			return "v2beta1"
+		}
+	}
+	return ""
+}
+
+// groups lists the groups under /apis.
+func (c *Catalog) groups() []metav1.APIGroup {
+	var groups []metav1.APIGroup
+	for _, v := range c.Versions {
+		if v.Group == "" {
+			continue
+		}
+		name := metav1.GroupVersionForDiscovery{GroupVersion: v.String(), Version: v.Version}
+		if len(groups) == 0 || groups[len(groups)-1].Name != v.Group {
+			groups = append(groups, metav1.APIGroup{Name: v.Group, PreferredVersion: name})
+		}
+		last := &groups[len(groups)-1]
+		last.Versions = append(last.Versions, name)
+	}
+	return groups
+}
+
+func (v *Version) list() metav1.APIResourceList {
+	list := metav1.APIResourceList{TypeMeta: metav1.TypeMeta{Kind: "APIResourceList"}, GroupVersion: v.String(),
+		APIResources: []metav1.APIResource{}}
+	if v.Group != "" {
+		list.APIVersion = "v1"
+	}
+	for _, r := range v.Resources {
+		list.APIResources = append(list.APIResources, r.APIResource)
+		for _, sub := range r.Subresources {
+			sub.Name = r.Name + "/" + sub.Name
+			list.APIResources = append(list.APIResources, sub)
+		}
+	}
+	return list
+}
+
+// aggregated is everything under /api or under /apis in one document. Its two versions have the same fields.
+func (c *Catalog) aggregated(core bool, form string) apidiscoveryv2.APIGroupDiscoveryList {
+	list := apidiscoveryv2.APIGroupDiscoveryList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/" + form, Kind: "APIGroupDiscoveryList"}}
+	for _, v := range c.Versions {
+		if core != (v.Group == "") {
+			continue
+		}
+		if len(list.Items) == 0 || list.Items[len(list.Items)-1].Name != v.Group {
+			list.Items = append(list.Items, apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: v.Group}})
+		}
+		told := apidiscoveryv2.APIVersionDiscovery{Version: v.Version, Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent}
+		if v.Stale {
+			told.Freshness = apidiscoveryv2.DiscoveryFreshnessStale
+		}
+		for i := range v.Resources {
+			told.Resources = append(told.Resources, v.Resources[i].aggregated())
+		}
+		last := &list.Items[len(list.Items)-1]
+		last.Versions = append(last.Versions, told)
+	}
+	return list
+}
+
+func (r *Resource) aggregated() apidiscoveryv2.APIResourceDiscovery {
+	kindOf := func(of *metav1.APIResource) *metav1.GroupVersionKind {
+		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil { // built-in kinds leave their version out
+			return (*metav1.GroupVersionKind)(new(r.Stored.GVK))
+		}
+		return &metav1.GroupVersionKind{Group: of.Group, Version: of.Version, Kind: of.Kind}
+	}
+	told := apidiscoveryv2.APIResourceDiscovery{Resource: r.Name, ResponseKind: kindOf(&r.APIResource),
+		Scope: apidiscoveryv2.ScopeCluster, SingularResource: r.SingularName, Verbs: r.Verbs, ShortNames: r.ShortNames,
+		Categories: r.Categories}
+	if r.Namespaced {
+		told.Scope = apidiscoveryv2.ScopeNamespace
+	}
+	for _, sub := range r.Subresources {
+		told.Subresources = append(told.Subresources, apidiscoveryv2.APISubresourceDiscovery{Subresource: sub.Name,
+			ResponseKind: kindOf(&sub), Verbs: sub.Verbs})
+	}
+	return told
+}

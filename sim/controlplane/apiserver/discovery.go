@@ -1,0 +1,119 @@
+package apiserver
+
+import (
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/discovery"
+	"ksim/sim/hardware"
+)
+
+// Models how a server knows what it serves (apiextensions-apiserver
+// pkg/apiserver/customresource_discovery_controller.go, kube-aggregator pkg/apiserver/handler_discovery.go, v0.36):
+// from informers of CustomResourceDefinitions and APIServices, so discovery works without etcd. Leaves out: these
+// informers before the first client has asked, and the list of paths at /.
+
+// firstList is how long the first client waits for such an informer. chosen.
+const firstList = time.Second
+
+// catalog is what the server knows of what it serves. Each part is made when a client first needs it.
+type catalog struct {
+	builtin                  *discovery.Catalog
+	definitions, apiServices *watchCache
+}
+
+// whenListed starts an informer if it does not run yet, and calls next when it has listed its resource or has taken too
+// long for that.
+func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func()) {
+	if *informer == nil {
+		*informer = newWatchCache(s, r, s.newEtcdClient())
+		(*informer).run()
+	}
+	c, called := *informer, false
+	once := func() {
+		if !called {
+			called = true
+			next()
+		}
+	}
+	if until := c.notReadyAt.Add(firstList); c.listed == 0 && s.kernel.Now() < until {
+		c.onReady(once)
+		s.scope.At(until, "discovery", once)
+		return
+	}
+	next()
+}
+
+// discover answers with the server's release and its custom resources.
+func (s *Server) discover(call *hardware.Call) {
+	s.whenListed(&s.catalog.definitions, api.CustomResourceDefinitions, func() {
+		call.Reply(&api.Response{Status: 200, Release: s.release, Date: s.process.Machine().Clock().Now(),
+			Custom: s.customResources(), Syncing: s.catalog.definitions.listed == 0})
+	})
+}
+
+// customResources returns every served version of every established definition.
+func (s *Server) customResources() []*api.Resource {
+	var all []*api.Resource
+	c := s.catalog.definitions
+	for _, key := range sortedKeys(c.objects) {
+		known := s.establishedBy(strings.TrimPrefix(key, c.resource.Prefix), c.get(key).kv)
+		for i := 0; known != nil && i < len(known.definition.Spec.Versions); i++ {
+			if r := known.resources[known.definition.Spec.Versions[i].Name]; r != nil {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// serveDiscovery answers with a document of discovery.
+func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery.Target) {
+	c := &s.catalog
+	if c.builtin == nil {
+		c.builtin = discovery.Builtin(s.release)
+	}
+	address := net.JoinHostPort(s.options.advertiseAddress, strconv.Itoa(s.options.securePort))
+	if t.Core || c.builtin.Version(t.GroupVersion) != nil {
+		call.Reply(c.builtin.Answer(t, r.Accept, address))
+		return
+	}
+	s.whenListed(&c.definitions, api.CustomResourceDefinitions, func() {
+		s.whenListed(&c.apiServices, api.APIServices, func() {
+			s.scope.Begin("request", func(p *sim.Proc) {
+				call.Reply(c.builtin.With(s.customResources(), s.remoteServices(p)).Answer(t, r.Accept, address))
+			})
+		})
+	})
+}
+
+// remoteServices returns the APIServices that name another server.
+func (s *Server) remoteServices(p *sim.Proc) []discovery.Service {
+	var services []discovery.Service
+	c := s.catalog.apiServices
+	for _, key := range sortedKeys(c.objects) {
+		v := c.get(key)
+		if v == nil { // deleted while this waited for another one's Service
+			continue
+		}
+		u := c.object(v).(*unstructured.Unstructured)
+		address, reason, _ := s.backendOf(p, u)
+		if reason == "Local" {
+			continue
+		}
+		spec, _ := u.Object["spec"].(map[string]any)
+		groupPriority, _ := spec["groupPriorityMinimum"].(int64)
+		priority, _ := spec["versionPriority"].(int64)
+		service := discovery.Service{GroupPriority: int(groupPriority), Priority: int(priority), Available: address != ""}
+		service.Group, _ = spec["group"].(string)
+		service.Version, _ = spec["version"].(string)
+		services = append(services, service)
+	}
+	return services
+}
