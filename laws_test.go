@@ -261,7 +261,7 @@ var layers = []string{
 	"cmd/ksim/memory", "cmd/ksim/files", "cmd/ksim/fence",
 	"docs", "cmd/ksim/story", "cmd/ksim/pages", "cmd/ksim/session", "cmd/ksim/serve", "cmd/ksim/cli",
 	"cmd/ksim/studies", "cmd/ksim/grading", "cmd/ksim/prompt", "cmd/ksim/cockpit", "cmd/ksim/site", "cmd/ksim/engine",
-	"cmd/ksim",
+	"simtest", "cmd/ksim",
 }
 
 // apart names pairs that stand one above the other and still may not meet: the package, what it must not know, and why.

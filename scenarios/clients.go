@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"strings"
 	"time"
 
 	"ksim/sim/cluster/spec"
@@ -12,8 +13,15 @@ func (c *checker) checkClients() {
 	if c.Clients == "" {
 		return
 	}
+	text := c.Clients
+	if !strings.Contains(text, "{") {
+		data, ok := c.beside(c.Place(&c.Clients), text)
+		if text = string(data); !ok {
+			return
+		}
+	}
 	var err error
-	if c.Messages, err = outside.ReadRecording(c.Clients); err != nil {
+	if c.Messages, err = outside.ReadRecording(text); err != nil {
 		c.wrong(&c.Clients, "clients: %v", err)
 	} else if protocols() == nil {
 		c.wrong(&c.Clients, "clients: a browser cannot replay real clients; use the command ksim run")
@@ -50,4 +58,30 @@ func (r *Run) replay(messages []*outside.Message) {
 		r.replay(messages[1:])
 	}})
 	r.sortBoundaries()
+}
+
+// Begun returns the steps that have begun, typed commands among them, without their results. It leaves out the first
+// few.
+func (r *Run) Begun(known int) (all []StepResult) {
+	for _, run := range r.steps.list[known:] {
+		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
+	}
+	return all
+}
+
+// Conclude plays a sandbox on to the end of the scenario that it was made of, unless that has passed, and judges it.
+// length is that scenario's duration; nil: it ends after its last step.
+func (r *Run) Conclude(length *time.Duration) (*Result, error) {
+	stepsToCome := func() bool { return !r.steps.done || r.Follows() && len(r.rest.steps) > 0 }
+	for most := r.Now() + MaxLength/2; length == nil && stepsToCome() && r.Now() < most; {
+		if err := r.Step(); err != nil {
+			return nil, err
+		}
+	}
+	for r.Leave(max(or(length, r.steps.finish)-r.Now(), 0)); !r.Ended(); {
+		if err := r.Step(); err != nil {
+			return nil, err
+		}
+	}
+	return r.Finish(), nil
 }

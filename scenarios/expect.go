@@ -85,7 +85,7 @@ type moment struct {
 func told(k *sim.Kernel, before int) sim.EventID {
 	last := sim.EventID(k.Trace().Len())
 	for id := last; id > sim.EventID(before); id-- {
-		if reason := k.Trace().Event(id).Reason; reason != "Command" && reason != "Step" {
+		if reason := k.Trace().Event(id).Reason; reason != "Command" && reason != "Step" && reason != "ClientRequest" {
 			return id
 		}
 	}

@@ -164,14 +164,6 @@ func (r *Run) Began(step string) (at time.Duration, ok bool) {
 	return 0, false
 }
 
-// Begun returns the steps that have begun, typed commands among them, without their results.
-func (r *Run) Begun() (all []StepResult) {
-	for _, run := range r.steps.list {
-		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
-	}
-	return all
-}
-
 // Line is a command as somebody has typed it.
 type Line struct {
 	Run       string
@@ -344,6 +336,11 @@ func (r *Run) Leave(after time.Duration) {
 // Save returns a scenario file that replays what was typed so far, exactly. It names its Kubernetes release, so that
 // another default does not change it. savedBy is the version of ksim.
 func (r *Run) Save(savedBy string) ([]byte, error) {
+	return r.SaveWith(savedBy, outside.Recording(r.received))
+}
+
+// SaveWith is Save with the value of the section clients: a recording, or the name of a file that has it.
+func (r *Run) SaveWith(savedBy, clients string) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
 		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.saveUntil().String()}}
@@ -380,8 +377,8 @@ func (r *Run) Save(savedBy string) ([]byte, error) {
 	if len(steps) > 0 {
 		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
 	}
-	if len(r.received) > 0 {
-		file = append(file, yaml.MapItem{Key: "clients", Value: outside.Recording(r.received)})
+	if clients != "" {
+		file = append(file, yaml.MapItem{Key: "clients", Value: clients})
 	}
 	var notes []yaml.MapSlice
 	for _, n := range s.Notes {

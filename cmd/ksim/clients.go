@@ -9,15 +9,11 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
-	"time"
-
-	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/cockpit"
 	"ksim/cmd/ksim/serve"
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"
@@ -34,31 +30,38 @@ type clientOptions struct {
 	Save  cli.File
 }
 
-// listen opens a session with its ports. Its clocks show the real time, unless the scenario sets them.
+// listen opens a session with its ports.
 func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
-	in := o.Load(word)[0]
+	in := o.Live(word)
 	o.Save.Check([]cli.Input{in})
-	cli.Refuse(in.Sealed(), "%s is sealed for learners: it opens with ksim drill or ksim play only", in.Word)
-	if in.Cluster.Clock.IsZero() && in.Messages == nil {
-		o.Set = append(o.Set, "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
-		in = o.Load(word)[0]
-	}
 	in.Moment.Script = true
 	f := o.Open(in)
 	server, err := serve.Listen(f, folder)
 	cli.Refuse(err != nil, "%v", err)
 	if o.Speed > 1 {
-		s.Note("warning: at --speed %g, a client's lease of 15 s ends after %.3g s of real time in the cluster's eyes, "+
-			"and ages that clients compute are wrong", o.Speed, 15/o.Speed)
+		s.Note("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFast)
 	}
 	return f, server
 }
 
 func (o *clientOptions) save(s *cli.Streams, f *session.Session) {
 	if o.Save.Path != "" {
-		o.Save.Write(func(w io.Writer) { cli.Got(w.Write(f.Save())) })
+		err := f.SaveOver(o.Save.Path)
+		cli.Refuse(err != nil, "--save: %v", err)
 		s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
 	}
+}
+
+// listen shows a session on the screen while real clients use it.
+func (o *playOptions) listen(s *cli.Streams, word string) {
+	cli.Refuse(o.Print || o.Student != "", "--listen cannot be combined with --print or --student")
+	f := o.Open(o.Live(word))
+	defer f.Close()
+	server, err := serve.Listen(f, o.Dir)
+	cli.Refuse(err != nil, "%v", err)
+	defer server.Close()
+	server.Patient = true
+	onScreen(s, f, &cockpit.Reader{Clients: &cockpit.Clients{Serve: server.Run, Lines: server.Folder.Lines()}})
 }
 
 type serveOptions struct {
@@ -79,7 +82,7 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
 
 	s.Note("%s\nThe cluster is ready. In another terminal, type:\n", story.Describe(f.Scenario.Spec))
-	fmt.Fprintf(s.Out, "%s\n%s\n", exported(server.Folder.Kubectl), exported(server.Folder.Etcdctl))
+	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
 	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
 	f.Terminal = &shell.Live{Stdout: s.Err, Stderr: s.Err}
@@ -89,29 +92,19 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 		if pressed() || len(ended) > 0 {
 			stop()
 		}
-		for _, step := range f.Begun()[told:] {
+		for _, step := range f.Begun(told) {
 			s.Note("%s $ %s", scenarios.Clock(step.T), story.FirstLine(step.Command))
 			told++
 		}
 		if !f.Busy() {
 			select {
 			case command := <-typed:
-				f.Type(command)
+				f.TypeBeside(command)
 			default:
 			}
 		}
 	})
 	o.save(s, f)
-}
-
-// exported returns the line that sets variables in a shell.
-func exported(variables []string) string {
-	line := "export"
-	for _, v := range variables {
-		name, value, _ := strings.Cut(v, "=")
-		line += " " + name + "=" + cli.Got(syntax.Quote(value, syntax.LangPOSIX))
-	}
-	return line
 }
 
 // readCommands reads commands of the simulation until the input ends.
@@ -143,8 +136,7 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	defer f.Close()
 	defer server.Close()
 	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
-	command.Env = slices.Concat(os.Environ(), server.Folder.Kubectl, server.Folder.Etcdctl,
-		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(server.Folder.Path, "cache")})
+	command.Env = append(os.Environ(), server.Folder.ForTests()...)
 	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
 	defer release()
 	err := command.Start()
@@ -163,16 +155,14 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		cli.Exit(statusOf(failed), "")
 	}
 	cli.Must(err)
-	if len(f.Scenario.Expect) > 0 || len(f.Scenario.Steps) > 0 {
-		if left := f.Coming(); len(left) > 0 {
-			s.Note("warning: the command ended at %s, before the step %q began", scenarios.Clock(f.Now()), left[0].Name)
-		}
-		run := cli.Got(serve.Judge(f))
-		for _, e := range run.Expectations {
-			s.Note("%s  %s  %s", e.Verdict, e.Name, e.Evidence())
-		}
-		cli.Verdict(run.Passed)
+	if left := f.Coming(); len(left) > 0 {
+		s.Note("warning: the command ended at %s, before the step %q began", scenarios.Clock(f.Now()), left[0].Name)
 	}
+	result := f.Conclude()
+	for _, e := range result.Expectations {
+		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
+	}
+	cli.Verdict(result.Verdict != scenarios.Fail)
 }
 
 // statusOf returns the exit status of a command as a shell has it: 128 and its number for a signal.

@@ -177,8 +177,10 @@ func asTyped(in cli.Input, typed *drill.Session) cli.Input {
 
 type playOptions struct {
 	driveOptions
-	Print bool   // one screen, without a terminal
-	Size  string // of that screen
+	Print  bool   // one screen, without a terminal
+	Size   string // of that screen
+	Listen bool   // for real clients
+	Dir    string // for their kubeconfig
 }
 
 // screenSize is the size that is printed if no other is asked for.
@@ -196,7 +198,12 @@ func (o *playOptions) Do(s *cli.Streams, args []string) {
 		maxHeight)
 	cli.Refuse(!o.Print && (!s.InTerm || !s.OutTerm),
 		"ksim play needs a terminal. Without one, --print prints a screen, and ksim shell runs a script.")
-	f := o.Play(append(args, "playground")[0])
+	word := append(args, "playground")[0]
+	if o.Listen || o.Dir != "" {
+		o.listen(s, word)
+		return
+	}
+	f := o.Play(word)
 	defer f.Close()
 	if o.Print && o.Output == "json" {
 		cli.WriteJSON(s.Out, cockpit.Summarize(f))

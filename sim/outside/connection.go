@@ -3,6 +3,7 @@ package outside
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -16,7 +17,9 @@ type Connection struct {
 	Conn    *hardware.Conn    // nil: it is still being made
 	clients *Clients
 	handle  Handler
-	calls   []*Call // that have not ended, oldest first
+	calls   []*Call     // that have not ended, oldest first
+	began   sim.EventID // the first request of its latest Change
+	changed sim.Time    // when it has last changed something
 }
 
 func (cs *Clients) connect(m *Message) {
@@ -169,10 +172,30 @@ func (c *Call) Client() string {
 	return name
 }
 
+// Change is the first of several requests by which a client changes something, one soon after the other: one act of a
+// person, such as kubectl apply.
+type Change struct {
+	Request *Message
+	Says    string // kubectl: delete pod/default/web
+}
+
+// pause is how long a connection must have changed nothing before its next request counts as a new Change. chosen:
+// longer than the two seconds between the renewals of a leader's lease, which nobody does by hand.
+const pause = 5 * time.Second
+
 // Changes notes in the trace that the client is about to change something, as the cause of all that follows. request
 // says it in a few words, such as "delete pod/default/web".
 func (c *Call) Changes(request string) {
-	id := c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "ClientRequest", Object: "client/" + c.Client(),
-		Message: request, Details: sim.Details{Name: request}})
-	c.scope.Kernel().Because(id)
+	e := sim.Event{Level: sim.Fault, Reason: "ClientRequest", Object: "client/" + c.Client(), Message: request}
+	e.Name = c.Client() + ": " + request
+	conn, kernel := c.connection, c.scope.Kernel()
+	if conn.began != 0 && kernel.Now().Sub(conn.changed) < pause {
+		e.Since = conn.began
+	}
+	id := c.scope.Emit(e)
+	if conn.changed = kernel.Now(); e.Since == 0 {
+		conn.began = id
+		conn.clients.Changes = append(conn.clients.Changes, Change{c.Message, e.Name})
+	}
+	kernel.Because(id)
 }

@@ -91,6 +91,7 @@ type Protocol func(c *Connection) Handler
 type Clients struct {
 	// Peer gets the answers; nil: nobody does, as in a replay.
 	Peer      Peer
+	Changes   []Change // oldest first
 	machine   *hardware.Machine
 	protocols map[string]Protocol
 	open      []*Connection // oldest first

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"ksim/cmd/ksim/memory"
 	"ksim/cmd/ksim/session"
@@ -65,6 +66,19 @@ func (o *Driver) Open(in Input) *session.Session {
 	}
 	Must(err)
 	return f
+}
+
+// Live loads a scenario for real clients. Its clocks show the real time, unless it sets them itself: clients compare
+// the times in objects with their own.
+func (o *Driver) Live(word string) Input {
+	in := o.Load(word)[0]
+	Refuse(in.Sealed(), "%s is sealed for learners: real clients cannot use its cluster", in.Word)
+	if in.Cluster.Clock.IsZero() && in.Messages == nil {
+		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
+		in = o.Load(word)[0]
+	}
+	in.Moment.Judged = true
+	return in
 }
 
 // Play plays the scenario that a word means up to the time that it names.

@@ -28,6 +28,7 @@ import (
 type Cockpit struct {
 	Editor  session.Editor // that commands open; nil: there is none
 	session *session.Session
+	clients *Clients // nil: no real client can connect
 	over    bool
 
 	// Time.
@@ -62,7 +63,7 @@ type Cockpit struct {
 	message          string            // the answer to the last key
 	names            *strings.Replacer // shortens long names of machines
 	shown, left      *frame            // of the time shown; of the end of the other try
-	shownOf          [5]any            // all that it depends on
+	shownOf          [6]any            // all that it depends on
 
 	copied string // for the clipboard
 	pasted []rune // by the terminal so far; nil: nothing is being pasted
@@ -82,7 +83,10 @@ func (c *Cockpit) begin(s *session.Session, reader *Reader) {
 		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &list{}, pods: &list{}, past: &list{follow: true},
 		line: textInput{past: reader.Past}, message: reader.Greeting, course: reader.Course, marks: map[string]int{}}
 	c.pane, c.panes, c.quiz.left = c.rows, []*list{c.rows, c.past}, reader.Questions
-	switch {
+	switch c.clients = reader.Clients; {
+	case c.clients != nil:
+		c.playing, c.speed = true, realTime
+		c.showClients()
 	case c.course == nil:
 	case len(reader.Questions) > 0: // the first one comes at once
 		c.goOn()
@@ -93,7 +97,7 @@ func (c *Cockpit) begin(s *session.Session, reader *Reader) {
 
 func (c *Cockpit) frame() *frame {
 	run, secret, advice, left := c.session.Report(), c.secret(), c.session.Advice, len(c.session.LeftBehind())
-	of := [5]any{run, c.at, secret, advice, left}
+	of := [6]any{run, c.at, secret, advice, left, c.session.Forecast()}
 	if c.shown != nil && c.shownOf == of {
 		return c.shown
 	}
@@ -102,6 +106,9 @@ func (c *Cockpit) frame() *frame {
 		known, drill = run.Until(max(secret, c.at)), nil
 	}
 	f := newFrame(known, c.at, drill)
+	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.at {
+		f.next, f.forecast = newFrame(forecast, c.at, drill).next, true
+	}
 	if secret != never {
 		f.next = slices.DeleteFunc(f.next, func(c story.Coming) bool { return c.T > secret })
 		f.headline = f.headline[len(f.headline)-1:]

@@ -16,6 +16,7 @@ type Reader struct {
 	Questions []session.Question // in the order of their times
 	Greeting  string             // the first message
 	Course    Course             // nil: the session is no lesson
+	Clients   *Clients           // nil: no real client can connect
 }
 
 // ReaderOf returns the reader of a session that was just opened, and how they are greeted. asks: the scenario's
@@ -50,6 +51,10 @@ func Drive[Event any](c *Cockpit, events <-chan Event, told <-chan os.Signal, on
 		show()
 		var next <-chan time.Time
 		switch {
+		case c.clients != nil: // they are answered between two frames
+			c.serve(map[bool]time.Duration{true: 2 * frameTime, false: frameTime}[prepared],
+				func() bool { return len(events) > 0 })
+			next = time.After(0)
 		case c.moving():
 			next = time.After(frameTime - time.Since(began))
 		case prepared: // the screen changes only after an event

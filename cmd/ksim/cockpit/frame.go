@@ -29,6 +29,7 @@ type frame struct {
 	rows     []*row
 	folded   []*row         // with one for each group of workers, if there are many
 	next     []story.Coming // in the played future; with the time open: it is still so at its end
+	forecast bool           // next was played before the latest requests of real clients
 	story    []story.Scene
 	opening  []string
 	pods     []*podRow // by name, without those of kube-system

@@ -321,7 +321,8 @@ func (c *Cockpit) own(command string) bool {
 	c.line.remember(command)
 	quit := func(string) { c.quit() }
 	takes := map[string]func(string){"until": c.until, "note": c.note, "name": c.name, "save": c.save, "why": c.explain,
-		"tries": func(string) { c.tries() }, "q": quit, "quit": quit, "exit": quit}[word]
+		"tries": func(string) { c.tries() }, "clients": func(string) { c.showClients() },
+		"q": quit, "quit": quit, "exit": quit}[word]
 	switch at, timed := scenarios.ReadClock(word); {
 	case word == "":
 	case takes != nil:

@@ -203,7 +203,8 @@ func (c *Cockpit) sidePanes(f *frame, b box) {
 	}
 	if len(f.next) > 0 && b.height > 3 {
 		most := max(min((b.height-1)/2, 2*len(f.next)), 1)
-		if section("NEXT", f.upcoming(b.width, most)); b.height > 5 {
+		title := map[bool]string{false: "NEXT", true: "NEXT, if clients change nothing"}[f.forecast]
+		if section(title, f.upcoming(b.width, most)); b.height > 5 {
 			b.skip(1)
 		}
 	}

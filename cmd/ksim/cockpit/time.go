@@ -72,6 +72,7 @@ func (c *Cockpit) Pass(real time.Duration, enough func() bool) {
 		}
 	case c.playing && !present: // a replay of what was played
 		c.at = min(c.at+c.virtual(real), c.session.Now())
+	case c.playing && c.clients != nil: // see serve
 	case c.playing:
 		c.advance(c.session.Now()+c.virtual(real), enough)
 	case c.session.Busy(): // else the next command is typed below
@@ -113,6 +114,9 @@ func (c *Cockpit) shift(key string) {
 func (c *Cockpit) changeSpeed(key string) {
 	c.speed = min(max(c.speed+map[string]int{",": -1, ".": 1}[key], 0), len(speeds)-1)
 	c.message = fmt.Sprintf("time passes %g times as fast as in reality", speeds[c.speed])
+	if c.clients != nil && c.speed > realTime {
+		c.message += ". " + TooFast
+	}
 }
 
 // goTo shows a time of what was played, or plays on to it.
@@ -148,7 +152,7 @@ func (c *Cockpit) until(condition string) {
 // stops returns the times at which a reader stops, in order, as far as the future is known: a second after each event
 // of the story, when its first consequences are seen. What happens within that second has no stop of its own.
 func (c *Cockpit) stops() []time.Duration {
-	if run := c.session.Report(); c.stopsOf != run {
+	if run := cmp.Or(c.session.Forecast(), c.session.Report()); c.stopsOf != run {
 		c.stopsOf, c.stopsAt = run, []time.Duration{0}
 		for _, s := range story.Tell(run) {
 			if s.T <= c.stopsAt[len(c.stopsAt)-1] {
@@ -295,4 +299,7 @@ func (c *Cockpit) name(text string) {
 func (c *Cockpit) moment() {
 	c.copied = c.session.Link(c.at)
 	c.message = "Copied. It opens with: ksim play " + printable.Quoted(c.copied)
+	if c.clients != nil {
+		c.message = "Copied, without what real clients did. :save keeps that, too."
+	}
 }

@@ -75,7 +75,7 @@ func viewNames() []string {
 			}
 		}
 	}
-	return append(names, "until", "note", "save", "tries", "name")
+	return append(names, "until", "note", "save", "tries", "name", "clients")
 }
 
 // completions returns what the text before the cursor can end with, and the offset at which that begins.

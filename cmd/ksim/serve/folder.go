@@ -13,11 +13,13 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"sigs.k8s.io/yaml"
 
+	"ksim/cmd/ksim/story/printable"
 	"ksim/sim/outside"
 )
 
@@ -124,6 +126,26 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 		}
 	}
 	return f, err
+}
+
+// ForTests returns all variables for a program that tests something, as NAME=value. kubectl's cache is in the folder,
+// too: it would grow with each new port.
+func (f *Folder) ForTests() []string {
+	return slices.Concat(f.Kubectl, f.Etcdctl,
+		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
+}
+
+// Lines returns the two lines that point a shell at the cluster: one for kubectl, one for etcdctl.
+func (f *Folder) Lines() (lines []string) {
+	for _, variables := range [][]string{f.Kubectl, f.Etcdctl} {
+		line := "export"
+		for _, v := range variables {
+			name, value, _ := strings.Cut(v, "=")
+			line += " " + name + "=" + printable.Quoted(value)
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // remove removes a temporary folder.

@@ -24,7 +24,11 @@ const (
 func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	c := &clock{last: time.Now()}
+	c := &s.clock
+	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // the caller has had time pass, or stand
+		c.speed, c.last, c.owed = speed, time.Now(), 0
+	}
+	defer func() { c.left = s.session.Now() }()
 	for ctx.Err() == nil && s.session.Now() < scenarios.MaxLength {
 		s.Deliver()
 		var rest time.Duration
@@ -50,6 +54,8 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 
 // clock ties virtual time to real time.
 type clock struct {
+	speed    float64
+	left     time.Duration // the virtual time when Run has last returned
 	last     time.Time     // when time has last passed
 	owed     time.Duration // virtual time that should have passed by then, and has not
 	answered time.Time     // when a client was last told something
@@ -74,7 +80,7 @@ func (s *Server) pass(c *clock, speed float64, enough func() bool) (rest time.Du
 func (s *Server) passOnDemand(c *clock) (rest time.Duration) {
 	waiting := func() bool {
 		forAnswer, forChange := s.session.Clients().Waiting()
-		return forAnswer || s.session.Busy() || forChange && time.Since(c.answered) >= reaction
+		return forAnswer || s.session.Busy() && !s.Patient || forChange && time.Since(c.answered) >= reaction
 	}
 	if !waiting() {
 		c.last, c.owed = time.Now(), 0

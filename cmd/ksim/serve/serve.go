@@ -27,6 +27,8 @@ import (
 type Server struct {
 	Folder *Folder // has what clients need to connect
 	Ports  []*Port
+	// Patient says that a typed command does not make time pass at speed 0: the caller does that.
+	Patient bool
 
 	session *session.Session
 	run     *session.Run // that the connections belong to
@@ -34,7 +36,8 @@ type Server struct {
 	http    *http.Server
 	dialled *handover
 	inbox   *mailbox[func()] // what the goroutine of the session is to do
-	answers int              // how often the simulation has told a client something
+	clock   clock
+	answers int // how often the simulation has told a client something
 
 	lock        sync.Mutex
 	connections map[int]*connection

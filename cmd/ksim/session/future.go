@@ -33,6 +33,7 @@ const FarSighted = 15 * time.Minute
 // when enough returns true, which it asks about every thousand events, and goes on from there the next time. done:
 // nothing is left to do. After an act, the future is made anew.
 func (s *Session) Prepare(at time.Duration, enough func() bool) (done bool) {
+	s.renew()
 	if s.work == nil {
 		if s.prepared(at) {
 			return true
@@ -85,6 +86,7 @@ func (s *Session) large() bool {
 
 func (s *Session) prepare(at time.Duration) {
 	if s.future == nil {
+		s.foresaw.made, s.foresaw.changes = s.Now(), len(s.Clients().Changes)
 		s.future = s.take(s.Acts, s.Now())
 	}
 	for _, ahead := range horizons {
@@ -119,7 +121,7 @@ func (s *Session) Ahead() time.Duration {
 
 // Report describes the run up to the present, and beyond it as far as the future is known.
 func (s *Session) Report() *story.Run {
-	if s.Ahead() > 0 {
+	if s.Ahead() > 0 && s.exact() {
 		return s.future.seen
 	}
 	return s.Run.Report()
@@ -132,7 +134,7 @@ func (s *Session) drop() {
 		s.work = nil
 	}
 	s.future.close()
-	s.Advice, s.advised, s.future, s.undone = nil, -1, nil, nil
+	s.Advice, s.advised, s.future, s.undone, s.foresaw = nil, -1, nil, nil, forecast{}
 }
 
 // Advice is the command after which all is well soonest, found by trying.

@@ -27,8 +27,10 @@ import (
 	"ksim/cmd/ksim/story"
 	"ksim/cmd/ksim/story/printable"
 	"ksim/scenarios"
+	"ksim/scenarios/source"
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/outside"
 	"ksim/sim/shell"
 )
 
@@ -43,6 +45,7 @@ type Options struct {
 	OnPage  bool     // of the site: its reader has no command line
 	// Script is true if no person types. Only the shell of a person tells of jobs, and has a history.
 	Script bool
+	Judged bool          // the run follows the scenario's expectations, for Conclude
 	Acts   []Act         // that were done before At
 	At     time.Duration // when the session opens
 	Look   func()        // is called between two events, about every thousandth, to collect garbage; nil: it is not
@@ -58,11 +61,12 @@ type Session struct {
 	Current *Try // the try that goes on
 	Running bool // time passes by itself, so the advice may be a few seconds old
 	options Options
-	savedAs string        // the file; "": none
-	left    []*Try        // the other tries, in the order in which they were left
-	undone  []*Try        // to whose ends Redo returns
-	spare   *Run          // stands at a time at which the next act may happen; nil: there is none
-	future  *Run          // is ahead of the present: it shows what happens next if the user does nothing
+	savedAs string // the file; "": none
+	left    []*Try // the other tries, in the order in which they were left
+	undone  []*Try // to whose ends Redo returns
+	spare   *Run   // stands at a time at which the next act may happen; nil: there is none
+	future  *Run   // is ahead of the present: it shows what happens next if the user does nothing
+	foresaw forecast
 	advised time.Duration // when commands were tried for it; -1: not since the last act
 
 	// The work of Prepare, which is done in slices, between two keys.
@@ -102,9 +106,6 @@ func Replayed(scenario *scenarios.Scenario, options Options) (*scenarios.Scenari
 	defer s.Close()
 	return scenarios.Parse(scenarios.Source{Name: scenario.Name, Data: s.Save()})
 }
-
-// Seed returns the seed of the session.
-func (s *Session) Seed() uint64 { return s.options.Seed }
 
 // Close ends all runs.
 func (s *Session) Close() {
@@ -172,8 +173,11 @@ func (s *Session) start() (*Run, error) {
 	if s.options.Drill != "" {
 		return s.openDrill()
 	}
-	r, err := scenarios.NewRun(s.Scenario.Sandbox(scenarios.MaxLength), scenarios.Options{Seed: &s.options.Seed,
-		Quiet: true, Progress: s.progress})
+	sandbox := s.Scenario.Sandbox(scenarios.MaxLength)
+	if s.options.Judged {
+		sandbox.Expect = s.Scenario.Expect
+	}
+	r, err := scenarios.NewRun(sandbox, scenarios.Options{Seed: &s.options.Seed, Quiet: true, Progress: s.progress})
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +215,7 @@ func (s *Session) look(at time.Duration, command string, terminal *shell.Live) (
 }
 
 // Link returns the word that opens a time of the session: quorum-loss@7:12?seed=3. What was typed before that time is
-// in it, too.
+// in it, too, but not what real clients did.
 func (s *Session) Link(at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.Set...)
 	word := s.options.Word
@@ -219,7 +223,7 @@ func (s *Session) Link(at time.Duration) string {
 		word += "@" + scenarios.Clock(at.Truncate(time.Second))
 	}
 	for _, a := range s.Acts {
-		if a.At <= at {
+		if a.At <= at && a.Client == nil {
 			seconds := strconv.FormatFloat((a.At % time.Minute).Seconds(), 'f', -1, 64)
 			settings = append(settings, fmt.Sprintf("do=%d:%s %s", a.At/time.Minute, seconds, a.Run))
 		}
@@ -264,7 +268,7 @@ func (s *Session) Note(at time.Duration, text string) {
 // Expectations returns the results of the scenario's expectations, also of those that are decided later; nil: there are
 // none, or they are not checked, because the user has typed a command or this is a drill.
 func (s *Session) Expectations() []scenarios.ExpectationResult {
-	if s.Acted() || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
+	if s.Acted() || len(s.Received()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
 		return nil
 	}
 	played, err := story.Play(s.Scenario, s.options.Seed, scenarios.Options{Quiet: true})
@@ -284,11 +288,33 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 	if path == s.savedAs {
 		write = files.Replace
 	}
-	if err := write(path, s.Save()); err != nil {
-		return "", fmt.Errorf("%s: %s", path, files.Reason(err))
+	if err := s.write(path, write); err != nil {
+		return "", err
 	}
 	s.savedAs = path
 	return s.Replay(path), nil
+}
+
+// SaveOver saves the session in a file, which may exist.
+func (s *Session) SaveOver(path string) error { return s.write(path, files.Replace) }
+
+// write saves the session. If real clients have done more than a scenario may hold, that goes into a file beside it.
+func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
+	text, recording := []byte(nil), outside.Recording(s.Received())
+	if len(recording) < source.MaxBytes/2 {
+		text = s.Save()
+	} else {
+		beside := strings.TrimSuffix(path, filepath.Ext(path)) + ".clients.jsonl"
+		if err := write(beside, []byte(recording)); err != nil {
+			return fmt.Errorf("%s: %s", beside, files.Reason(err))
+		}
+		text, err = s.run.SaveWith(SavedBy(), filepath.Base(beside))
+		must(err)
+	}
+	if err := write(path, text); err != nil {
+		return fmt.Errorf("%s: %s", path, files.Reason(err))
+	}
+	return nil
 }
 
 // Run is a run of the scenario, with what the user did in it. Times are since its start.
@@ -399,9 +425,6 @@ func (r *Run) Coming() []scenarios.Step {
 	}
 	return r.run.Coming()
 }
-
-// Begun returns the steps that have begun, typed commands among them.
-func (r *Run) Begun() []scenarios.StepResult { return r.run.Begun() }
 
 // LeftBehind returns the steps that will not run because a command was typed.
 func (r *Run) LeftBehind() []scenarios.Step { return r.run.LeftBehind() }

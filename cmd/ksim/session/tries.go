@@ -10,6 +10,7 @@ import (
 	"ksim/cmd/ksim/story"
 	"ksim/cmd/ksim/story/printable"
 	"ksim/scenarios"
+	"ksim/sim/outside"
 )
 
 // Try is a course of events that was played: what the user did, and how it went. Every try is kept.
@@ -31,8 +32,16 @@ func (t *Try) String() string {
 		same++
 	}
 	var own []string
+	requests := 0
 	for _, a := range t.Acts[same:] {
-		own = append(own, scenarios.Clock(a.At.Truncate(time.Second))+" $ "+printable.Line(story.FirstLine(a.String())))
+		if a.Client == nil {
+			own = append(own, scenarios.Clock(a.At.Truncate(time.Second))+" $ "+printable.Line(story.FirstLine(a.String())))
+		} else if a.Client.Does == outside.Request {
+			requests++
+		}
+	}
+	if requests > 0 {
+		own = append(own, story.Count(requests, "request")+" of real clients")
 	}
 	return cmp.Or(strings.Join(own, "  "), "nothing typed")
 }
@@ -94,20 +103,23 @@ func (s *Session) Open(t *Try) {
 	}
 }
 
-// Undo goes back to before the latest command, and returns that command; "": none was typed.
+// Undo goes back to before the latest command, or the latest change by a real client, and returns it; "": there is none.
 func (s *Session) Undo() (command string) {
-	n := len(s.Acts) - 1
-	for n >= 0 && (s.Drill != nil && s.Acts[n].Run == "hint" || // it is known now
-		s.Acts[n].Run == ctrlC) { // and the command that it ended
-		n--
+	changes := s.Clients().Changes
+	for n, a := range slices.Backward(s.Acts) {
+		command = a.String()
+		if i := slices.IndexFunc(changes, func(c outside.Change) bool { return c.Request == a.Client }); i >= 0 {
+			command = changes[i].Says
+		} else if a.Client != nil || a.Run == ctrlC || // the command that it ended is undone
+			s.Drill != nil && a.Run == "hint" { // it is known now
+			continue
+		}
+		undone := append(s.undone, &Try{Acts: s.Acts, End: s.Now()})
+		s.Open(&Try{Acts: s.Acts[:n], End: a.At})
+		s.undone = undone
+		return command
 	}
-	if n < 0 {
-		return ""
-	}
-	undone, act := append(s.undone, &Try{Acts: s.Acts, End: s.Now()}), s.Acts[n]
-	s.Open(&Try{Acts: s.Acts[:n], End: act.At})
-	s.undone = undone
-	return act.String()
+	return ""
 }
 
 // Redo returns to before the latest Undo, and reports whether there was one since the last command.

@@ -238,6 +238,11 @@ func (a *acts) take(e *sim.Event, t time.Duration) bool {
 		}
 		a.typed[e.Seq] = act
 		return true
+	case e.Reason == "ClientRequest" && a.typed[e.Since] != nil:
+		act = a.typed[e.Since]
+	case e.Reason == "ClientRequest":
+		act = &Scene{T: t, Act: true, Step: &scenarios.StepResult{Command: e.Name, T: t, Ended: t}}
+		a.typed[e.Seq] = act
 	case e.Reason == "Step":
 		act = a.typed[e.Seq]
 	case e.Level != sim.Fault:
@@ -248,7 +253,7 @@ func (a *acts) take(e *sim.Event, t time.Duration) bool {
 	if act == nil {
 		return false
 	}
-	if !slices.Contains(a.scenes, act) {
+	if act != a.last && !slices.Contains(a.scenes, act) {
 		a.scenes = append(a.scenes, act)
 	}
 	act.events, a.last = append(act.events, e), act
@@ -261,6 +266,9 @@ const sameAct = time.Second
 // effects tells what a command did to whom, where the command does not name them: fault crash etcd/leader. Machines to
 // which the same was done share a line.
 func effects(act *Scene) []Line {
+	if n := len(act.events); n > 1 && act.events[0].Reason == "ClientRequest" {
+		return []Line{{Explain, "and " + Count(n-1, "more change")}}
+	}
 	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
 	var done groups[string]
 	named := true // the command names them all

@@ -119,7 +119,10 @@ func Origin(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
 	return act, ok
 }
 
-func isTyped(e *sim.Event) bool { return e.Reason == "Command" || e.Reason == "Step" }
+// isTyped reports whether an event is a command that somebody typed, or the request of a real client.
+func isTyped(e *sim.Event) bool {
+	return e.Reason == "Command" || e.Reason == "Step" || e.Reason == "ClientRequest"
+}
 
 // isFault reports whether an event is what a command did to machines, processes or the network.
 func isFault(e *sim.Event) bool { return e.Level == sim.Fault && !isTyped(e) }
@@ -141,7 +144,7 @@ func withWaits(run *Run, links []Link) []Link {
 		e := link.Event
 		since := run.event(e.Since)
 		switch {
-		case since == nil || link.seq == since.Seq:
+		case since == nil || link.seq == since.Seq || isTyped(&e):
 		case i+1 < len(links) && (links[i+1].seq == e.Since || links[i+1].Event.Seq == e.Since):
 			links[i+1].Waited, links[i+1].Setting = e.Wait, e.Setting
 		default:
@@ -228,7 +231,7 @@ func subjects(run *Run) []string {
 		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: sorted
-		return slices.Contains([]string{"", "event", "step", "command", "scenario"}, kind(name))
+		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, kind(name))
 	})
 }
 

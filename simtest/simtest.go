@@ -1,0 +1,131 @@
+// Package simtest starts a simulated Kubernetes cluster inside a Go test. It has kubelets, a scheduler and controllers,
+// and it can be broken:
+//
+//	func TestOperatorSurvivesALostControlPlaneNode(t *testing.T) {
+//		cluster := simtest.Start(t, simtest.Options{})
+//		config, err := clientcmd.BuildConfigFromFlags("", cluster.Kubeconfig)
+//		...
+//		cluster.Run("fault crash cp-1")
+//	}
+//
+// It does what the command ksim test does. docs/clients.md says how another module imports it.
+package simtest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"strings"
+	"testing"
+
+	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/serve"
+	"ksim/cmd/ksim/session"
+	"ksim/scenarios"
+	"ksim/sim/shell"
+)
+
+// Options say which cluster to start.
+type Options struct {
+	// Scenario is a built-in scenario or a file. Its steps happen while the test runs, and its expectations are judged
+	// when the test ends. "": three control plane nodes and three workers.
+	Scenario string
+	Set      []string // parameters or fields of the cluster, as for --set: workers=6
+	// Speed is how many times as fast as in life time passes; 0 means 1. With OnDemand it passes only while somebody
+	// waits, as at --speed 0.
+	Speed float64
+	Save  string // a file for the session, which ksim run replays; "": none
+}
+
+// OnDemand is a value for Options.Speed.
+const OnDemand = -1
+
+// Cluster is a running cluster.
+type Cluster struct {
+	Kubeconfig string   // the path of the file; it has a context for each API server, named as its machine
+	Env        []string // NAME=value: KUBECONFIG, USE_EXISTING_CLUSTER, and the variables of etcdctl
+	t          testing.TB
+	server     *serve.Server
+	session    *session.Session
+	typed      chan func() (ended bool) // has the command that runs, or is about to
+}
+
+// Start starts a cluster, which ends with the test. If it cannot be started, the test fails at once.
+func Start(t testing.TB, o Options) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, typed: make(chan func() bool, 1)}
+	if err := cli.Checked(func() {
+		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
+		c.session = driver.Open(driver.Live(cmp.Or(o.Scenario, "sandbox")))
+		c.server = cli.Got(serve.Listen(c.session, ""))
+	}); err != nil {
+		t.Fatal(err)
+	}
+	c.Kubeconfig, c.Env = c.server.Folder.Kubeconfig, c.server.Folder.ForTests()
+	ctx, stop := context.WithCancel(context.Background())
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		var running func() bool
+		c.server.Run(ctx, max(cmp.Or(o.Speed, 1), 0), func() {
+			if running == nil && len(c.typed) > 0 {
+				running = <-c.typed
+			}
+			if running != nil && running() {
+				running = nil
+			}
+		})
+	}()
+	t.Cleanup(func() {
+		stop()
+		<-stopped
+		c.end(o.Save)
+	})
+	return c
+}
+
+func (c *Cluster) end(save string) {
+	defer c.session.Close()
+	c.server.Close()
+	if save != "" {
+		if err := c.session.SaveOver(save); err != nil {
+			c.t.Error(err)
+		}
+	}
+	for _, e := range c.session.Conclude().Expectations {
+		if e.Verdict == scenarios.Fail {
+			c.t.Errorf("the scenario expects %q: %s", e.Name, e.Evidence())
+		}
+	}
+}
+
+// Setenv sets Env for this process until the test ends, so that envtest and programs find the cluster by themselves.
+func (c *Cluster) Setenv() {
+	for _, variable := range c.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		c.t.Setenv(name, value)
+	}
+}
+
+// Run types a command of the simulation, such as "fault crash cp-1" or "wait 5m", waits until it has ended, and returns
+// its output. If its exit status is not 0, the test fails. The scenario's steps go on beside it.
+func (c *Cluster) Run(command string) string {
+	c.t.Helper()
+	var out bytes.Buffer
+	status, begun := make(chan int), false
+	c.typed <- func() bool {
+		if f := c.session; !begun {
+			f.Terminal, begun = &shell.Live{Stdout: &out, Stderr: &out}, true
+			f.TypeBeside(command)
+		} else if !f.Busy() {
+			f.Terminal = nil
+			status <- f.Exit()
+			return true
+		}
+		return false
+	}
+	if exit := <-status; exit != 0 {
+		c.t.Errorf("%s: exit status %d\n%s", command, exit, &out)
+	}
+	return out.String()
+}
