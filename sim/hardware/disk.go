@@ -213,11 +213,17 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r, ok := content.(*Rendered); ok {
-		return r.bytes(), nil
-	}
-	b, _ := content.(Bytes)
+	b, _ := BytesOf(content)
 	return b, nil
+}
+
+// BytesOf returns the bytes of an ordinary file; ok is false for other contents.
+func BytesOf(content Content) (data []byte, ok bool) {
+	if r, ok := content.(*Rendered); ok {
+		return r.bytes(), true
+	}
+	data, ok = content.(Bytes)
+	return data, ok
 }
 
 // Exists reports whether there is a file or a directory of that path.

@@ -1,6 +1,8 @@
 package fetch
 
 import (
+	"errors"
+	"fmt"
 	"path"
 	"strings"
 
@@ -14,7 +16,7 @@ type archive struct{ members []member }
 
 type member struct {
 	path    string
-	content hardware.Content
+	content hardware.Content // nil: it is a directory
 	runs    bool
 }
 
@@ -22,12 +24,15 @@ type member struct {
 func (a *archive) Size() int64 {
 	size := int64(0)
 	for _, m := range a.members {
-		size += m.content.Size() / 3
+		if m.content != nil {
+			size += m.content.Size() / 3
+		}
 	}
 	return size
 }
 
-// Models tar (GNU tar 1.35) creating, listing and unpacking archive files. Leaves out: archives in pipes.
+// Models tar (GNU tar 1.35) creating, listing and unpacking archives. In a pipe, an archive has the real format.
+// Leaves out: owners, links, times, permissions other than that to execute.
 func tar(c *call) int {
 	const trouble = 2
 	args := append([]string(nil), c.Args[1:]...)
@@ -38,28 +43,36 @@ func tar(c *call) int {
 	extract, list := f.BoolP("extract", "x", false, ""), f.BoolP("list", "t", false, "")
 	create := f.BoolP("create", "c", false, "")
 	f.BoolP("preserve-permissions", "p", false, "")
-	f.BoolP("gzip", "z", false, "")
+	f.BoolP("touch", "m", false, "")
 	f.Bool("no-same-owner", false, "")
+	f.Bool("no-same-permissions", false, "")
+	zipped := f.BoolP("gzip", "z", false, "")
 	verbose, strip := f.BoolP("verbose", "v", false, ""), f.Int("strip-components", 0, "")
-	file, dir := f.StringP("file", "f", "", ""), f.StringP("directory", "C", ".", "")
+	file, dir := f.StringP("file", "f", "-", ""), f.StringP("directory", "C", ".", "")
 	err := f.Parse(args)
 	switch {
 	case err != nil:
 		return c.Failf(trouble, "tar: %v (or not modelled by ksim)", err)
-	case *file == "" || *file == "-":
-		return c.Failf(trouble, "tar: archives in pipes are not modelled by ksim; use -f FILE")
 	case *create && !*extract && !*list:
-		return pack(c, f.Args(), *file, *dir, *verbose)
+		return pack(c, f.Args(), *dir, func(made *archive) error { return made.store(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:
 		return c.Failf(trouble, "tar: You must specify one of the '-Acdtrux', '--delete' or '--test-label' options\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
-	content, err := c.Env.Machine.Disk().Read(c.Env.Path(*file))
-	if err != nil {
+	var content hardware.Content
+	if *file == "-" {
+		content = hardware.Bytes(c.Stdin.All(c.Proc))
+	} else if content, err = c.Env.Machine.Disk().Read(c.Env.Path(*file)); err != nil {
 		return c.Failf(trouble, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
 	a, ok := content.(*archive)
+	if data, plain := content.(hardware.Bytes); plain {
+		if a, err = decodeArchive(data); errors.Is(err, errNotModelled) {
+			return c.Failf(trouble, "tar: %v", err)
+		}
+		ok = err == nil
+	}
 	if !ok {
 		return c.Failf(trouble, "\ngzip: stdin: not in gzip format\ntar: Child returned status 1\ntar: Error is not "+
 			"recoverable: exiting now")
@@ -80,8 +93,8 @@ func tar(c *call) int {
 	})
 }
 
-// pack makes an archive of files and directories.
-func pack(c *call, names []string, file, dir string, verbose bool) int {
+// pack makes an archive of files and directories, and stores it.
+func pack(c *call, names []string, dir string, store func(*archive) error) int {
 	const trouble = 2
 	if len(names) == 0 {
 		return c.Failf(trouble, "tar: Cowardly refusing to create an empty archive\n"+
@@ -111,19 +124,36 @@ func pack(c *call, names []string, file, dir string, verbose bool) int {
 			}
 			member := member{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
 				disk.Executable(at)}
-			if made.members = append(made.members, member); verbose {
-				c.Printf("%s\n", member.path)
-			}
+			made.members = append(made.members, member)
 		}
 	}
-	if disk.Write(c.Env.Path(file), made) != nil {
-		return c.Failf(trouble, "tar: %s: Cannot write: No space left on device\n"+
-			"tar: Error is not recoverable: exiting now", file)
+	if err := store(made); err != nil {
+		return c.Failf(trouble, "tar: %v\ntar: Error is not recoverable: exiting now", err)
 	}
 	if status != 0 {
 		c.Failf(0, "tar: Exiting with failure status due to previous errors")
 	}
 	return status
+}
+
+// store writes an archive to a file, or to standard output if that is "-".
+func (a *archive) store(c *call, file string, verbose, zipped bool) error {
+	names := c.Stdout
+	if file == "-" {
+		names = c.Stderr
+	}
+	for i := 0; verbose && i < len(a.members); i++ {
+		fmt.Fprintln(names, a.members[i].path)
+	}
+	switch {
+	case file != "-" && c.Env.Machine.Disk().Write(c.Env.Path(file), a) != nil:
+		return fmt.Errorf("%s: Cannot write: No space left on device", file)
+	case file != "-":
+		return nil
+	case c.Terminal():
+		return errors.New("Refusing to write archive contents to terminal (missing -f option?)")
+	}
+	return a.encode(c.Stdout, zipped, c.Env.Machine.Clock().Now())
 }
 
 // unpack does something with each member that is wanted, all if none is named.
@@ -149,9 +179,14 @@ func (a *archive) unpack(c *call, wanted []string, do func(member) bool) int {
 	return 0
 }
 
-// save writes a new file in the place of what was there. Errors: hardware.ErrNoSpace.
+// save writes a new file in the place of what was there; without content, it makes a directory. Errors:
+// hardware.ErrNoSpace.
 func save(c *call, name string, content hardware.Content, runs bool) error {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
+	if content == nil {
+		disk.MakeDir(full)
+		return nil
+	}
 	disk.Remove(full)
 	if err := disk.Write(full, content); err != nil {
 		return err

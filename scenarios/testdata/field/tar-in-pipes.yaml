@@ -1,0 +1,19 @@
+# tar reads and writes real archives in pipes, as kubectl cp needs it to.
+ksim: 1
+name: tar-in-pipes
+cluster: {topology: single, workers: 1}
+manifests:
+  - |
+    {apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: c, image: nginx}]}}
+steps:
+  - name: files go into a container and out again
+    at: 1s
+    run: |
+      mkdir -p in/deep out; echo one > in/deep/a; echo 'echo two' > in/b; chmod +x in/b
+      tar cf - in | kubectl exec -i web -- tar xmf - -C /tmp
+      kubectl exec web -- sh -c 'tar czf - -C /tmp in | tar xzf - -C /var; cat /var/in/deep/a; /var/in/b'
+    output: "^one\ntwo$"
+  - {after: 0s, run: 'tar cf - in > real.tar; tar tf real.tar', output: "^in/b\nin/deep/a$"}
+  - {after: 0s, run: 'tar cf - in', exit: 2, output: Refusing to write archive contents to terminal}
+  - {after: 0s, run: 'echo nonsense | tar xf -', exit: 2}
+duration: 5s
