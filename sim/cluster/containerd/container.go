@@ -42,6 +42,8 @@ type Config struct {
 	// Variables returns those of its environment; nil: there are none.
 	Variables func() map[string]string
 	Stdin     bool // somebody may write to its standard input
+	StdinOnce bool // that input ends when the first client that has attached to it leaves
+	TTY       bool // that input is a terminal
 	// Furnish writes the files that the kubelet gives it, when they are first needed; nil: there are none.
 	Furnish func(hostPath func(string) string)
 	// Ports and UDPPorts are those that its pod declares for it, Probed those that its probes ask.

@@ -37,14 +37,19 @@ func (c *Container) command() []string {
 
 // main runs a command as the first process of the container.
 func (c *Container) main(argv []string) {
-	r := c.runtime
-	if c.stdin = program.Text(""); c.Stdin {
+	r, log := c.runtime, &logWriter{container: c}
+	switch {
+	case !c.Stdin:
+		c.stdin = program.Text("")
+	case c.TTY:
+		c.stdin = program.NewTTY(log)
+		c.stdin.TTY().Interrupt = c.Interrupt
+	default:
 		c.stdin = &program.Pipe{}
 	}
 	c.shell = r.machine.StartInit(path.Base(argv[0]), func(p *hardware.Process) {
 		p.OnTerm(func() {}) // the kernel keeps signals from the first process of a container that does not handle them
 		p.Go(p.Name, func(proc *sim.Proc) {
-			log := &logWriter{container: c}
 			shell := c.newShell(p, c.findOwn)
 			c.meterScript(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
@@ -56,18 +61,26 @@ func (c *Container) main(argv []string) {
 	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
 }
 
+// Input returns the standard input of the container; nil: it has none, or ksim does not run its program.
+func (c *Container) Input() *program.Pipe {
+	if !c.Stdin {
+		return nil
+	}
+	return c.stdin
+}
+
 // Feed writes to the standard input of the container, and ends it.
 func (c *Container) Feed(text string) {
-	if c.Stdin && c.stdin != nil {
-		_, _ = c.stdin.Write([]byte(text)) // nobody may read it
-		c.stdin.End()
+	if input := c.Input(); input != nil {
+		_, _ = input.Write([]byte(text)) // nobody may read it
+		input.End()
 	}
 }
 
 // Interrupt is Ctrl-C at the container's terminal: it ends a script.
 func (c *Container) Interrupt() {
 	if c.shell != nil && c.shell.Alive() {
-		c.shell.Exit(130, "interrupted")
+		c.shell.Exit(program.ExitInterrupted, "interrupted")
 	}
 }
 
@@ -163,23 +176,27 @@ type Execution struct {
 	Status         int
 }
 
+// Spawn starts a command beside the container's own. It ends with the container at the latest.
+func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
+	process := c.runtime.machine.Start(path.Base(argv[0]), func(process *hardware.Process) {
+		process.Go(process.Name, func(proc *sim.Proc) {
+			shell := c.newShell(process, c.Find)
+			c.meterScript(process, shell.Budget)
+			process.Exit(c.run(proc, shell, argv, streams), "")
+		})
+	})
+	process.Contain(rootDir+c.ID, c.Mounts)
+	process.Scope().OnKill(c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) }))
+	return process
+}
+
 // Exec runs a command beside the container's own, as process p of its machine, and waits for it no longer than within.
 // ok is false if it had not ended then.
 func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, within time.Duration) (e Execution, ok bool) {
 	var out, errs bytes.Buffer
 	done := sim.NewFuture[int]()
-	process := c.runtime.machine.Start(path.Base(argv[0]), func(process *hardware.Process) {
-		process.Go(process.Name, func(proc *sim.Proc) {
-			shell := c.newShell(process, c.Find)
-			c.meterScript(process, shell.Budget)
-			process.Exit(c.run(proc, shell, argv,
-				program.Streams{Stdin: program.Text(stdin), Stdout: &out, Stderr: &errs}), "")
-		})
-	})
-	process.Contain(rootDir+c.ID, c.Mounts)
+	process := c.Spawn(argv, program.Streams{Stdin: program.Text(stdin), Stdout: &out, Stderr: &errs})
 	process.Wait(p.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
-	gone := c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
-	defer gone()
 	status, err := done.Await(p, within)
 	if err != nil {
 		process.Signal(hardware.SIGKILL)

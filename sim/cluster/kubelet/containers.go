@@ -219,7 +219,8 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 	variables := worker.environ(o)
 	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
 		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
-		Dir: spec.WorkingDir, Variables: variables, Behaviour: behaviour, Stdin: spec.Stdin,
+		Dir: spec.WorkingDir, Variables: variables, Behaviour: behaviour,
+		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
 		Ends: containerd.Awaited(pod, spec.Name), Account: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
 		Hash: kl.containerHash(spec), Mounts: kl.mountsOf(pod, spec), Limits: spec.Resources.Limits,
 		MessageFile:    spec.TerminationMessagePath,

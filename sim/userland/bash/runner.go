@@ -425,7 +425,9 @@ func (r *runner) program(args []string, io program.Streams) {
 	r.Status = command.Run(c)
 	r.afford(program.Steps, 0, io) // a process of its own, as kubectl, does not say that it wrote too much
 	r.exiting = r.exiting || c.Exit
-	if c.Login != nil {
+	if c.Login != nil && io.Stdin.TTY() != nil {
+		r.Status = r.converse(c.Login, args[0], io)
+	} else if c.Login != nil {
 		r.Login = c.Login
 	}
 }

@@ -14,6 +14,10 @@ import (
 // written. A nil Pipe is a terminal where nobody sits: it ends at once. Leaves out: that a pipe of Linux holds 64 KiB,
 // so that who writes more has to wait.
 type Pipe struct {
+	// OnWait is called whenever a reader begins to wait; nil: nothing is.
+	OnWait func()
+
+	tty     *TTY                            // of a pseudo-terminal; nil: this is none
 	typist  func() (line string, more bool) // of a terminal where somebody sits; nil: this is none
 	device  func() string                   // of a device without end; nil: this is none
 	unread  []byte
@@ -40,7 +44,7 @@ func Keyboard(typist func() (line string, more bool)) *Pipe { return &Pipe{typis
 func Endless(more func() string) *Pipe { return &Pipe{device: more} }
 
 // Terminal reports whether this is no pipe, but a terminal.
-func (p *Pipe) Terminal() bool { return p == nil || p.typist != nil }
+func (p *Pipe) Terminal() bool { return p == nil || p.typist != nil || p.tty != nil }
 
 // await waits until there is more to read, or nobody writes any more.
 func (p *Pipe) await(proc *sim.Proc) {
@@ -49,7 +53,12 @@ func (p *Pipe) await(proc *sim.Proc) {
 		piece := p.device()
 		p.unread, p.ended = append(p.unread, piece...), piece == ""
 		return
+	case p.tty != nil && p.tty.deliver():
+		return
 	case p.typist == nil:
+		if p.OnWait != nil {
+			p.OnWait()
+		}
 		p.changed.Wait(proc, sim.Forever)
 		return
 	}
@@ -57,12 +66,16 @@ func (p *Pipe) await(proc *sim.Proc) {
 	p.unread, p.ended = append(p.unread, line...), !more
 }
 
-// Write appends to what can be read. Errors: ErrPipe.
+// Write appends to what can be read; on a pseudo-terminal, it types. Errors: ErrPipe.
 func (p *Pipe) Write(b []byte) (int, error) {
 	if p.left {
 		return 0, ErrPipe
 	}
-	p.unread = append(p.unread, b...)
+	if p.tty != nil {
+		p.tty.press(b)
+	} else {
+		p.unread = append(p.unread, b...)
+	}
 	p.changed.Broadcast()
 	return len(b), nil
 }
@@ -70,7 +83,7 @@ func (p *Pipe) Write(b []byte) (int, error) {
 // End says that one who writes does not any more; the last one ends the pipe.
 func (p *Pipe) End() {
 	if p.held--; p.held < 0 {
-		p.ended = true
+		p.ended = p.ended || p.tty == nil // a pseudo-terminal delivers its lines first
 		p.changed.Broadcast()
 	}
 }

@@ -1,0 +1,91 @@
+package bash
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"strings"
+
+	"ksim/sim"
+	"ksim/sim/userland/program"
+)
+
+// Models an interactive shell on a pseudo-terminal (bash 5.2, dash 0.5, BusyBox ash 1.36): its prompt, Ctrl-C and
+// Ctrl-D. Leaves out: completion, recalling commands, escapes in PS1.
+
+// converse runs the shell that a program has opened until it is left, and returns its exit status.
+func (r *runner) converse(login *program.Login, name string, io program.Streams) int {
+	shell, tty := New(login.Env, r.Find), io.Stdin.TTY()
+	if shell.Prompt, shell.name = true, name; login.Find != nil {
+		shell.Find = login.Find
+	}
+	outer := tty.Interrupt
+	defer func() { tty.Interrupt = outer }()
+	for !shell.Exited && (login.Lasts == nil || login.Lasts()) {
+		command, done := r.proc.Scope().Child("command"), sim.NewFuture[bool]()
+		tty.Interrupt = func() {
+			command.Kill("interrupted")
+			done.Resolve(false, nil)
+		}
+		command.Go("command", func(p *sim.Proc) {
+			shell.obey(p, io)
+			done.Resolve(true, nil)
+		})
+		if finished, _ := done.Await(r.proc, sim.Forever); !finished { // cannot fail: there is no deadline
+			shell.Status = program.ExitInterrupted
+			fmt.Fprintln(io.Stderr)
+		}
+		command.Kill("the command has ended")
+		tty.Reopen()
+		*shell.Budget = program.Budget{Spins: shell.Budget.Spins}
+	}
+	shell.End(r.proc, io)
+	return shell.Status
+}
+
+// obey shows the prompt, reads one command and runs it.
+func (s *Shell) obey(p *sim.Proc, io program.Streams) {
+	s.Tell(io)
+	for text, prompt := "", cmp.Or(s.Lookup("PS1"), s.prompt()); ; prompt = "> " {
+		fmt.Fprint(io.Stderr, prompt)
+		line := io.Stdin.Line(p)
+		if line == "" {
+			s.Exited = true
+			fmt.Fprintln(io.Stderr)
+			return
+		}
+		text += line
+		file, err := Parse(text, s.Vars)
+		switch {
+		case strings.HasSuffix(text, "\\\n") || Incomplete(err):
+			continue
+		case err != nil:
+			s.Status = program.ExitUsage
+			fmt.Fprintf(io.Stderr, "%s: %v\n", s.name, err)
+		case len(file.Stmts) > 0:
+			s.Typed = append(s.Typed, strings.TrimSuffix(text, "\n"))
+			s.Run(p, file.Stmts, io)
+		}
+		return
+	}
+}
+
+// prompt returns the default prompt of the shell.
+func (s *Shell) prompt() string {
+	sign, dir := "# ", s.Dir
+	if s.User.UID != 0 {
+		sign = "$ "
+	}
+	if rest, ok := strings.CutPrefix(dir+"/", program.Home+"/"); ok {
+		dir = path.Join("~", rest)
+	}
+	switch {
+	case s.BusyBox:
+		return dir + " " + sign
+	case path.Base(s.name) == "sh":
+		return sign
+	case s.User.UID != 0:
+		return "I have no name!@" + s.Lookup("HOSTNAME") + ":" + dir + sign
+	}
+	return "root@" + s.Lookup("HOSTNAME") + ":" + dir + sign
+}
