@@ -81,6 +81,10 @@ type Request struct {
 	// beginning, and may take as long as a watch.
 	SendInitialEvents bool
 
+	// Streams is set for a pod's log, exec, attach and portforward if messages go to and from the kubelet until the
+	// answer comes.
+	Streams bool
+
 	GracePeriodSeconds *int64
 	Preconditions      *metav1.Preconditions
 	PropagationPolicy  *metav1.DeletionPropagation

@@ -65,6 +65,7 @@ type Call struct {
 	id       uint32
 	done     bool
 	onCancel func()
+	onMore   func(msg any)
 }
 
 // Handshake stands for the TLS handshake of the call's connection: it returns the result of check, until that has once
@@ -150,6 +151,10 @@ func (sc *serverConn) receive(f frame) {
 		call.Request, call.conn, call.id = f.payload, sc, f.id
 		sc.calls.add(f.id, call)
 		sc.server.handler(call)
+	case message:
+		if i := sc.calls.find(f.id); i >= 0 && sc.calls[i].of.onMore != nil {
+			sc.calls[i].of.onMore(f.payload)
+		}
 	case cancelled:
 		if call := sc.calls.take(f.id); call != nil {
 			call.abandon()
@@ -191,6 +196,9 @@ func (c *Call) Done() bool { return c.done }
 
 // OnCancel sets who is told when the client gives the call up or its connection ends before it is answered.
 func (c *Call) OnCancel(fn func()) { c.onCancel = fn }
+
+// OnMessage has fn called for each message that the client sends from now on with Exchange.Send.
+func (c *Call) OnMessage(fn func(msg any)) { c.onMore = fn }
 
 // Remote names the machine that the request came from, or the balancer in between.
 func (c *Call) Remote() string { return c.conn.conn.Remote() }

@@ -338,6 +338,14 @@ func (x *Exchange) Run() {
 	caller.Ended(nil, sim.ErrTimeout)
 }
 
+// Send sends a message to the server of a stream. Wait for the server's first message before: until then, it may not
+// listen.
+func (x *Exchange) Send(msg any) {
+	if x.caller != nil && x.conn != nil {
+		x.conn.conn.send(frame{kind: message, id: x.id, payload: msg})
+	}
+}
+
 // Cancel gives the request up: its caller is not called any more, and the server is told.
 func (x *Exchange) Cancel() {
 	if x.caller == nil {

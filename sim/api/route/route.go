@@ -121,7 +121,8 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 	}
 	q := &api.Request{Verb: r.Verb, Resource: res, Namespace: r.Namespace, Name: r.Name, Subresource: r.Subresource}
 	if r.Subresource == "proxy" {
-		_, rest, _ := strings.Cut(r.URL, "/proxy")
+		_, rest, _ := strings.Cut(r.URL, "/"+r.Resource+"/")
+		_, rest, _ = strings.Cut(rest, "/proxy") // after the name, which may begin with "proxy", too
 		q.Path = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if !r.allowed(res) {

@@ -17,8 +17,8 @@ import (
 )
 
 // Models the kubelet's own server (pkg/kubelet/server/server.go, v1.36): its health, the logs of containers,
-// commands in them, and forwarded ports. A log that is followed is asked for part by part. Leaves out: authorization,
-// stats, pods.
+// commands in them, and forwarded ports. ksim's own kubectl asks for a log that it follows part by part; real clients
+// get streams (streams.go). Leaves out: authorization, stats, pods.
 
 // Statuses of HTTP answers.
 const (
@@ -45,6 +45,10 @@ func (kl *Kubelet) serve() {
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		case r.Path == metrics.KubeletPath:
 			call.Reply(kl.runtime.Readings(kl.node.capacity))
+		case parts[0] == "healthz":
+			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
+		case r.Streams && len(parts) == 4:
+			kl.openStream(call, parts[0], parts[1:], options)
 		case parts[0] == "containerLogs" && len(parts) == 4:
 			kl.logs(call, parts[1:], options)
 		case parts[0] == "attach" && len(parts) == 4:
@@ -174,12 +178,24 @@ func logText(run *containerd.Container, options url.Values, now time.Time) strin
 	return text
 }
 
+// findRunning returns the container for exec or attach, or answers that it does not run.
+func (kl *Kubelet) findRunning(call *hardware.Call, action string, of []string) *containerd.Container {
+	run, err := kl.findRun(of, false)
+	if err == nil && run.State == containerd.Running {
+		return run
+	}
+	why := fmt.Sprintf("container not found (%q)", of[2])
+	if action == "attach" {
+		why = fmt.Sprintf("container %s not found in pod %s_%s", of[2], of[1], of[0])
+	}
+	call.Reply(&api.Response{Status: statusInternalError, Body: "unable to upgrade connection: " + why})
+	return nil
+}
+
 // attach gives a container what there is to read.
 func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) {
-	run, err := kl.findRun(of, false)
-	if err != nil || run.State != containerd.Running {
-		call.Reply(&api.Response{Status: statusInternalError,
-			Body: fmt.Sprintf("unable to upgrade connection: container %s not found in pod %s_%s", of[2], of[1], of[0])})
+	run := kl.findRunning(call, "attach", of)
+	if run == nil {
 		return
 	}
 	if options.Has("interrupt") {
@@ -189,18 +205,18 @@ func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) 
 	call.Reply(&api.Response{Status: statusOK})
 }
 
+// cannotExec begins the error for a command that runc cannot start.
+const cannotExec = "Internal error occurred: error executing command in container: failed to exec in container: " +
+	"failed to start exec: OCI runtime exec failed: exec failed: unable to start container process: "
+
 // exec runs a command in a container, and answers when it has ended.
 func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string) {
-	run, err := kl.findRun(of, false)
-	if err != nil || run.State != containerd.Running {
-		call.Reply(&api.Response{Status: statusInternalError,
-			Body: fmt.Sprintf("unable to upgrade connection: container not found (%q)", of[2])})
+	run := kl.findRunning(call, "exec", of)
+	if run == nil {
 		return
 	}
 	if err := run.NotFound(command[0]); err != nil {
-		call.Reply(&api.Response{Status: statusInternalError, Body: "Internal error occurred: " +
-			"error executing command in container: failed to exec in container: failed to start exec: " +
-			"OCI runtime exec failed: exec failed: unable to start container process: " + err.Error()})
+		call.Reply(&api.Response{Status: statusInternalError, Body: cannotExec + err.Error()})
 		return
 	}
 	kl.process.Go("exec", func(p *sim.Proc) {
@@ -213,35 +229,55 @@ func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string)
 // portForward answers with the ID of a pod's sandbox, or with what a port of that sandbox answers to a GET
 // (containerd's internal/cri/server/sandbox_portforward_linux.go, v2.1).
 func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Values) {
-	id, port := options.Get("sandbox"), options.Get("port")
-	all := kl.runtime.Sandboxes()
-	at := slices.IndexFunc(all, func(s *containerd.Sandbox) bool {
-		return s.Ready && s.Namespace == of[0] && s.Name == of[1] && (id == "" || s.ID == id)
-	})
+	id := options.Get("sandbox")
+	sandbox, err := kl.findSandbox(of, id)
 	switch {
-	case at < 0:
-		call.Reply(&api.Response{Status: statusInternalError, Body: containerd.ErrNoSandbox(id).Error()})
-		return
+	case err != nil:
+		call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
 	case id == "":
-		call.Reply(&api.Response{Status: statusOK, Body: all[at].ID})
-		return
+		call.Reply(&api.Response{Status: statusOK, Body: sandbox.ID})
+	default:
+		kl.getPage(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.Page, err error) {
+			if err != nil {
+				call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
+				return
+			}
+			text, _ := json.Marshal(page) // it has only texts and a number
+			call.Reply(&api.Response{Status: statusOK, Body: string(text)})
+		})
 	}
+}
+
+// findSandbox returns the ready sandbox of a pod; id is "" if any will do.
+func (kl *Kubelet) findSandbox(of []string, id string) (*containerd.Sandbox, error) {
+	for _, s := range kl.runtime.Sandboxes() {
+		if s.Ready && s.Namespace == of[0] && s.Name == of[1] && (id == "" || s.ID == id) {
+			return s, nil
+		}
+	}
+	return nil, containerd.ErrNoSandbox(id)
+}
+
+// getPage sends a GET to a port of a sandbox.
+func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done func(*containerd.Page, error)) {
 	transport := hardware.NewTransport(kl.process, hardware.TransportConfig{})
-	request := &api.Request{Verb: api.Get, Path: options.Get("path"), User: "system:anonymous"}
-	transport.Start(all[at].IP+":"+port, request, sim.Forever, func(answer any, err error) {
+	request := &api.Request{Verb: api.Get, Path: path, User: "system:anonymous"}
+	transport.Start(sandbox.IP+":"+port, request, sim.Forever, func(answer any, err error) {
 		transport.Close()
-		page, isPage := answer.(*containerd.Page)
-		if other, ok := answer.(hardware.HTTPAnswer); ok && !isPage {
-			page = &containerd.Page{}
-			page.Status, page.Body = other.HTTPStatus()
+		switch found := answer.(type) {
+		case *containerd.Page:
+			done(found, nil)
+		case hardware.HTTPAnswer:
+			status, body := found.HTTPStatus()
+			done(&containerd.Page{Status: status, Body: body}, nil)
+		default:
+			done(nil, errNotForwarded(sandbox, port, err))
 		}
-		if page == nil {
-			call.Reply(&api.Response{Status: statusInternalError, Body: fmt.Sprintf("failed to execute portforward in network "+
-				"namespace: failed to connect to localhost:%s inside namespace %q, IPv4: %v", port, id,
-				strings.Replace(fmt.Sprint(err), "tcp "+all[at].IP, "tcp4 127.0.0.1", 1))})
-			return
-		}
-		text, _ := json.Marshal(page) // it has only texts and a number
-		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
 	})
+}
+
+// errNotForwarded is containerd's error for a port of a sandbox that it cannot connect to.
+func errNotForwarded(sandbox *containerd.Sandbox, port string, err error) error {
+	return fmt.Errorf("failed to execute portforward in network namespace: failed to connect to localhost:%s inside "+
+		"namespace %q, IPv4: %s", port, sandbox.ID, strings.Replace(fmt.Sprint(err), "tcp "+sandbox.IP, "tcp4 127.0.0.1", 1))
 }

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,16 +34,20 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 		return nil, err
 	}
 	pod := obj.(*corev1.Pod)
-	if pod.Spec.NodeName == "" {
+	container, query, _ := strings.Cut(q.Path, "?")
+	if container, err = q.containerOf(pod, container); err != nil {
+		return nil, err
+	}
+	switch {
+	case pod.Spec.NodeName != "":
+	case q.Subresource == "log" && q.Streams:
+		return &api.Response{Status: 204}, nil
+	default:
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("pod %s does not have a host assigned", pod.Name))
 	}
 	address, err := q.kubeletOf(pod.Spec.NodeName, p)
 	if err != nil {
 		return nil, err
-	}
-	container, query, _ := strings.Cut(q.Path, "?")
-	if container == "" {
-		container = pod.Spec.Containers[0].Name
 	}
 	action := map[string]string{"log": "containerLogs", "exec": "exec", "attach": "attach",
 		"portforward": "portForward"}[q.Subresource]
@@ -55,12 +60,10 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 		s.kubelets = hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: kubeletDialTimeout,
 			ReadIdle: 30 * time.Second, PingTimeout: 15 * time.Second})
 	}
-	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client"}
-	within := q.deadline.Sub(p.Now())
-	if q.Subresource == "exec" { // --request-timeout does not apply (BasicLongRunningRequestCheck)
-		within = 0
+	answer, err := q.askKubelet(p, address, path)
+	if err != nil && q.Streams && connects(q.Subresource) {
+		return nil, unreachable(fmt.Sprintf("error dialing backend: %v", err))
 	}
-	answer, err := s.kubelets.Do(p, address, ask, within)
 	if err != nil {
 		plain, _, _ := strings.Cut(path, "?")
 		return nil, unreachable(fmt.Sprintf("Get \"https://%s%s\": %v", address, plain, err))
@@ -73,6 +76,63 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 	}
 	return resp, nil
 }
+
+// containerOf returns the container that a request is for (validateContainer).
+func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
+	var names []string
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		names = append(names, c.Name)
+	}
+	for i := range pod.Spec.EphemeralContainers {
+		names = append(names, pod.Spec.EphemeralContainers[i].Name)
+	}
+	switch {
+	case slices.Contains(names, name):
+		return name, nil
+	case name != "":
+		return "", apierrors.NewBadRequest(fmt.Sprintf("container %s is not valid for pod %s", name, pod.Name))
+	case len(pod.Spec.Containers) == 1 || q.Subresource == "portforward":
+		return pod.Spec.Containers[0].Name, nil
+	}
+	return "", apierrors.NewBadRequest(fmt.Sprintf("a container name must be specified for pod %s, choose one of: %s",
+		pod.Name, names))
+}
+
+// askKubelet returns a kubelet's answer. Until it comes, the messages of a stream are passed on in both directions.
+// --request-timeout applies neither to streams nor to commands (BasicLongRunningRequestCheck).
+func (q *request) askKubelet(p *sim.Proc, address, path string) (any, error) {
+	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client", Streams: q.Streams}
+	switch {
+	case q.Streams:
+	case q.Subresource == "exec":
+		return q.server.kubelets.Do(p, address, ask, 0)
+	default:
+		return q.server.kubelets.Do(p, address, ask, q.deadline.Sub(p.Now()))
+	}
+	if q.call.Done() {
+		return nil, sim.ErrCanceled
+	}
+	r, exchange := &relay{q.call, sim.NewFuture[any]()}, &hardware.Exchange{}
+	q.server.kubelets.Begin(exchange, address, ask, r)
+	q.call.OnMessage(exchange.Send)
+	q.call.OnCancel(func() {
+		exchange.Cancel()
+		r.Ended(nil, sim.ErrCanceled)
+	})
+	return r.answer.Await(p, sim.Forever)
+}
+
+// relay passes a kubelet's messages on to a client.
+type relay struct {
+	client *hardware.Call
+	answer *sim.Future[any]
+}
+
+// Message implements hardware.Caller.
+func (r *relay) Message(msg any) { r.client.Send(msg) }
+
+// Ended implements hardware.Caller.
+func (r *relay) Ended(answer any, err error) { r.answer.Resolve(answer, err) }
 
 // kubeletOf is where a node's kubelet listens (GetConnectionInfo): the first of its addresses that is preferred.
 func (q *request) kubeletOf(name string, p *sim.Proc) (string, error) {

@@ -255,7 +255,7 @@ func (q *request) Run(p *sim.Proc) { q.answer(q.do, p) }
 
 // answer runs a verb and sends what it returns. It is the last who knows the call.
 func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Proc) {
-	waitedFor := !q.SendInitialEvents // a server that stops does not wait for watches
+	waitedFor := !q.SendInitialEvents && !q.Streams // a server that stops does not wait for watches and streams
 	if waitedFor {
 		q.server.began()
 	}

@@ -1,0 +1,159 @@
+package streams
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/moby/spdystream/spdy"
+
+	"ksim/sim"
+	"ksim/sim/cluster/containerd"
+	"ksim/sim/cluster/kubelet"
+	"ksim/sim/outside"
+	"ksim/sim/userland/program"
+)
+
+// Models the protocol of port-forward (k8s.io/kubelet pkg/cri/streaming/portforward, v0.36). Simulated servers answer
+// GET and HEAD of plain HTTP, and so the bytes of a connection are read as such requests. Leaves out: other methods and
+// protocols, which get an error that says so.
+
+// forwarder has the connections that a client forwards to a pod.
+type forwarder struct {
+	*Stream
+	mux         *multiplexer
+	sandbox     string
+	complaints  map[string]spdy.StreamId // error streams whose data stream has not come yet, by request ID
+	connections map[spdy.StreamId]*forwarded
+	owed        int // answers of the kubelet
+}
+
+// forwarded is one TCP connection.
+type forwarded struct {
+	data, complaints spdy.StreamId
+	port             int
+	received         program.Pipe
+	answer           *sim.Future[*containerd.Page] // to the last request
+}
+
+func (s *Stream) portForward() error {
+	h, err := s.negotiate([]string{tunnelled}, []string{forwarding})
+	if err != nil {
+		return err
+	}
+	opened, err := s.open(nil)
+	if err != nil {
+		return err
+	}
+	conn := s.upgrade(h)
+	var wire io.ReadWriter = conn
+	if h.webSocket {
+		wire = &webSocket{conn: conn}
+	}
+	f := &forwarder{Stream: s, mux: newMultiplexer(wire), sandbox: opened.Sandbox,
+		complaints: map[string]spdy.StreamId{}, connections: map[spdy.StreamId]*forwarded{}}
+	s.keepReading(conn, f.read)
+	for {
+		switch message := s.receive().(type) {
+		case kubelet.Forwarded:
+			if f.owed--; f.owed == 0 {
+				s.Call.Waits = outside.ForNothing
+			}
+			f.connections[spdy.StreamId(message.Connection)].answer.Resolve(message.Page, message.Err)
+		case end:
+			return message.err
+		}
+	}
+}
+
+// read acts on the client's next frame. For each connection, the client opens a stream for errors and one for data.
+func (f *forwarder) read() error {
+	a, err := f.mux.next()
+	if err != nil {
+		return err
+	}
+	switch id, c := a.opens.Get("Requestid"), f.connections[a.stream]; {
+	case a.opens.Get("Streamtype") == "error":
+		f.complaints[id] = a.stream
+	case a.opens != nil && c == nil:
+		port, _ := strconv.Atoi(a.opens.Get("Port")) // nothing listens at port 0
+		c = &forwarded{data: a.stream, complaints: f.complaints[id], port: port}
+		f.connections[a.stream] = c
+		delete(f.complaints, id)
+		f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
+	case c != nil:
+		if _, _ = c.received.Write(a.data); a.ends { // it has a reader
+			c.received.End()
+		}
+	}
+	return nil
+}
+
+// forward serves a connection until one side ends it.
+func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
+	_, err := f.ask(p, c, "")
+	for requests, more := bufio.NewReader(c.received.Reader(p)), true; more && err == nil; {
+		more, err = f.answer(p, c, requests)
+	}
+	if err != nil {
+		f.mux.write(c.complaints, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
+	}
+	f.mux.finish(c.data, c.complaints)
+	delete(f.connections, c.data)
+}
+
+// ask has the kubelet get a page. Without a path, it only connects.
+func (f *forwarder) ask(p *sim.Proc, c *forwarded, path string) (*containerd.Page, error) {
+	f.owed++
+	f.Call.Waits, c.answer = outside.ForAnswer, sim.NewFuture[*containerd.Page]()
+	f.kubelet.Send(kubelet.Forward{Connection: int(c.data), Port: c.port, Path: path})
+	return c.answer.Await(p, sim.Forever)
+}
+
+var errNotHTTP = errors.New("ksim forwards only plain HTTP: TLS and other protocols are not modelled")
+
+// answer answers the next request of a connection, and reports whether more may follow.
+func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (more bool, err error) {
+	if first, err := requests.Peek(1); err != nil {
+		return false, nil
+	} else if first[0] < 'A' || first[0] > 'Z' {
+		return false, errNotHTTP
+	}
+	request, err := http.ReadRequest(requests)
+	if err != nil {
+		return false, fmt.Errorf("%w (%v)", errNotHTTP, err)
+	}
+	page := &containerd.Page{Status: http.StatusNotImplemented, Type: "text/plain",
+		Body: "ksim's servers answer only GET and HEAD: " + request.Method + " is not modelled\n"}
+	if request.Method == http.MethodGet || request.Method == http.MethodHead {
+		if page, err = f.ask(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
+			return false, err
+		}
+	}
+	request.Close = request.Close || request.ContentLength != 0 // nobody reads the body
+	f.mux.write(c.data, encodePage(page, request))
+	return !request.Close, nil
+}
+
+// encodePage returns a page as a server sends it.
+func encodePage(page *containerd.Page, request *http.Request) []byte {
+	body := page.Body
+	if page.Unknown != "" {
+		body = "(ksim does not know what " + page.Unknown + " answers: it assumes status 200)\n"
+	}
+	answer := http.Response{StatusCode: page.Status, ProtoMajor: 1, ProtoMinor: 1, Request: request, Close: request.Close,
+		Header: http.Header{"Content-Type": {cmp.Or(page.Type, "text/plain")}}, ContentLength: int64(len(body)),
+		Body: io.NopCloser(strings.NewReader(body))}
+	if page.Server != "" {
+		answer.Header.Set("Server", page.Server)
+	}
+	var text bytes.Buffer
+	_ = answer.Write(&text) // a buffer takes everything
+	return text.Bytes()
+}

@@ -1,0 +1,118 @@
+package streams
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+)
+
+// Models the frames of a WebSocket server (RFC 6455, section 5). Leaves out: extensions. The libraries for it need a
+// net.Conn and goroutines.
+
+// Bits and opcodes of a frame's header.
+const (
+	finalFrame  = 0x80
+	maskedFrame = 0x80
+	opBinary    = 0x2
+	opClose     = 0x8
+	opPing      = 0x9
+	opPong      = 0xa
+	length16    = 126
+	length64    = 127
+)
+
+// largestMessage is DefaultMaxPayloadBytes of golang.org/x/net/websocket, which API servers use.
+const largestMessage = 32 << 20
+
+var errTooLarge = errors.New("websocket: frame payload size exceeds limit")
+
+// webSocket reads and writes messages. As an io.ReadWriter, it is a tunnel for bytes.
+type webSocket struct {
+	conn   io.ReadWriter
+	unread []byte // of the last message, for Read
+}
+
+// message returns the next message, and answers pings on the way. Errors: io.EOF when the client has closed.
+func (w *webSocket) message() ([]byte, error) {
+	var whole []byte
+	for {
+		first, payload, err := w.frame()
+		switch op := first & 0x0f; {
+		case err != nil:
+			return nil, err
+		case op == opClose:
+			return nil, io.EOF
+		case op == opPing:
+			w.send(opPong, payload)
+		case op == opPong:
+		case len(whole)+len(payload) > largestMessage:
+			return nil, errTooLarge
+		case first&finalFrame != 0:
+			return append(whole, payload...), nil
+		default:
+			whole = append(whole, payload...)
+		}
+	}
+}
+
+// frame reads a frame, and returns the first byte of its header and its payload.
+func (w *webSocket) frame() (first byte, payload []byte, err error) {
+	take := func(n uint64) []byte {
+		b := make([]byte, n)
+		if err == nil {
+			_, err = io.ReadFull(w.conn, b)
+		}
+		return b
+	}
+	head := take(2)
+	length, mask := uint64(head[1]&^maskedFrame), make([]byte, 4)
+	switch length {
+	case length16:
+		length = uint64(binary.BigEndian.Uint16(take(2)))
+	case length64:
+		length = binary.BigEndian.Uint64(take(8))
+	}
+	if length > largestMessage {
+		return 0, nil, errTooLarge
+	}
+	if head[1]&maskedFrame != 0 {
+		mask = take(4)
+	}
+	payload = take(length)
+	for i := range payload {
+		payload[i] ^= mask[i%4]
+	}
+	return head[0], payload, err
+}
+
+func (w *webSocket) send(op byte, payload []byte) {
+	frame := []byte{finalFrame | op}
+	switch n := len(payload); {
+	case n < length16:
+		frame = append(frame, byte(n))
+	case n < 1<<16:
+		frame = binary.BigEndian.AppendUint16(append(frame, length16), uint16(n))
+	default:
+		frame = binary.BigEndian.AppendUint64(append(frame, length64), uint64(n))
+	}
+	_, _ = w.conn.Write(append(frame, payload...)) // a socket takes everything
+}
+
+// close tells the client that the connection ends normally.
+func (w *webSocket) close() { w.send(opClose, binary.BigEndian.AppendUint16(nil, 1000)) }
+
+// Read implements io.Reader.
+func (w *webSocket) Read(b []byte) (n int, err error) {
+	for len(w.unread) == 0 && err == nil {
+		w.unread, err = w.message()
+	}
+	n = copy(b, w.unread)
+	w.unread = w.unread[n:]
+	return n, err
+}
+
+// Write implements io.Writer. It cannot fail.
+func (w *webSocket) Write(b []byte) (int, error) {
+	w.send(opBinary, b)
+	return len(b), nil
+}
