@@ -69,7 +69,7 @@ func resourceNamed(name string, fits func(*Resource) bool) *Resource {
 			return r
 		}
 	}
-	for _, r := range resources {
+	for _, r := range mapped {
 		if slices.Contains(r.ShortNames, name) && fits(r) {
 			return r
 		}

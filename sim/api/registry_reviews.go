@@ -5,6 +5,7 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
 )
 
 // Questions to an API server: who creates one gets it back with its answer, and nothing is stored
@@ -18,12 +19,16 @@ var (
 	SubjectAccessReviews      = review[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
 )
 
-// mapped is all that has a name in the API: the resources, and the reviews.
-var mapped = slices.Concat(resources[:], []*Resource{SelfSubjectReviews, TokenReviews, LocalSubjectAccessReviews,
-	SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
+// ComponentStatuses are not stored either: an API server makes them up when it is asked.
+var ComponentStatuses = define[corev1.ComponentStatus]("v1", Resource{Plural: "componentstatuses",
+	ShortNames: []string{"cs"}, Modelled: true})
+
+// mapped is all that has a name in the API: the resources, and what is not stored.
+var mapped = slices.Concat(resources[:], []*Resource{ComponentStatuses, SelfSubjectReviews, TokenReviews,
+	LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
 
 // Reviews returns the resources that answer questions.
-func Reviews() []*Resource { return mapped[len(resources):] }
+func Reviews() []*Resource { return mapped[len(resources)+1:] }
 
 func review[T any, P interface {
 	*T

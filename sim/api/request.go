@@ -80,6 +80,7 @@ type Request struct {
 	// Of a watch: it begins with the objects that exist, and a bookmark that ends them. Of a list: it stands for that
 	// beginning, and may take as long as a watch.
 	SendInitialEvents bool
+	Table             bool // the answer, or each event, has a table of its objects
 
 	// Streams is set for a pod's log, exec, attach and portforward if messages go to and from the kubelet until the
 	// answer comes.
@@ -124,9 +125,10 @@ func (r *Request) HTTPPath() string { return r.Path }
 // Response is the answer to a Request that succeeded; a failure is an error, mostly a *errors.StatusError of
 // apimachinery.
 type Response struct {
-	Object          Object   // the object, for verbs on one
-	Items           []Object // of a list
-	ResourceVersion string   // of a list
+	Object          Object        // the object, for verbs on one
+	Items           []Object      // of a list
+	Table           *metav1.Table // of the object or the items, if it was asked for
+	ResourceVersion string        // of a list
 	Continue        string
 	RemainingItems  *int64
 	Status          int    // HTTP status
@@ -134,9 +136,8 @@ type Response struct {
 	ContentType     string // of Body; "": plain text
 	Warnings        []string
 	// Release is that of the API server that answered. It stands for what a client has by discovery: which types there
-	// are, in which versions, and how the server prints their tables.
+	// are, and in which versions.
 	Release *Release
-	Date    time.Time // when the server answered, by its own clock: the ages in its tables are of that moment
 	// Custom answers Discover: every served version of every custom resource. Syncing: the server has not been able to
 	// read their definitions yet.
 	Custom  []*Resource
@@ -152,6 +153,7 @@ type WatchEvent struct {
 	Object Object // Added, Modified, Deleted (its last state), Bookmark (only its resourceVersion counts)
 	Err    error  // of type Error: a *errors.StatusError, as 410 Gone
 	Cause  sim.EventID
+	Table  *metav1.Table // of the object, if it was asked for; that of a bookmark has no row
 }
 
 // EventType is the type of a WatchEvent.

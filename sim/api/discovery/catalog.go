@@ -92,7 +92,7 @@ func Builtin(release *api.Release) *Catalog {
 	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "bindings", Kind: "Binding", Namespaced: true,
 		Verbs: []string{"create"}}})
 	c.addBuiltin(core, Resource{APIResource: metav1.APIResource{Name: "componentstatuses", Kind: "ComponentStatus",
-		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}})
+		ShortNames: []string{"cs"}, Verbs: []string{"get", "list"}}, Stored: api.ComponentStatuses})
 	for _, stored := range slices.Concat(api.Resources(), api.Reviews()) {
 		for _, name := range release.Versions(stored) {
 			gv := schema.FromAPIVersionAndKind(name, "").GroupVersion()

@@ -1,8 +1,11 @@
 package table
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +20,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
@@ -210,44 +214,65 @@ func addressCells(obj api.Object, now time.Time) []string {
 
 // customTable is the table of a custom resource (apiextensions-apiserver pkg/registry/customresource/tableconvertor,
 // v0.36): NAME, what its definition asks for, and AGE where it asks for nothing.
-func customTable(asked []crd.Column) table {
-	t := table{columns: []string{"NAME"}, wide: []bool{false}}
+func customTable(asked []crd.Column, objects []api.Object, now time.Time) *metav1.Table {
 	if len(asked) == 0 {
-		asked = []crd.Column{{Name: "Age", Type: "date", JSONPath: ".metadata.creationTimestamp"}}
+		asked = []crd.Column{{Name: "Age", Type: "date", JSONPath: ".metadata.creationTimestamp",
+			Description: defined("Age").Description}}
 	}
+	t := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{defined("Name")}, Rows: []metav1.TableRow{}}
 	for _, c := range asked {
-		t.columns, t.wide = append(t.columns, strings.ToUpper(c.Name)), append(t.wide, c.Priority > 0)
+		t.ColumnDefinitions = append(t.ColumnDefinitions, metav1.TableColumnDefinition{Name: c.Name, Type: c.Type,
+			Format: c.Format, Priority: c.Priority,
+			Description: cmp.Or(c.Description, "Custom resource definition column (in JSONPath format): "+c.JSONPath)})
 	}
-	t.cells = func(obj api.Object, now time.Time) []string {
-		cells := []string{obj.GetName()}
+	for _, obj := range objects {
+		row := metav1.TableRow{Cells: []any{obj.GetName()}, Object: runtime.RawExtension{Object: obj}}
 		for _, c := range asked {
-			cells = append(cells, customCell(c, obj, now))
+			var cell any
+			if found := crd.Lookup(obj.(*unstructured.Unstructured).Object, c.JSONPath); len(found) > 0 {
+				cell = customCell(c.Type, found[0], now)
+			}
+			row.Cells = append(row.Cells, cell)
 		}
-		return cells
+		t.Rows = append(t.Rows, row)
 	}
 	return t
 }
 
-func customCell(c crd.Column, obj api.Object, now time.Time) string {
-	u, ok := obj.(*unstructured.Unstructured)
-	if !ok {
-		return ""
-	}
-	var texts []string
-	for _, value := range crd.Lookup(u.Object, c.JSONPath) {
-		text, isText := value.(string)
-		if c.Type == "date" && isText {
-			at, err := time.Parse(time.RFC3339, text)
-			if err != nil {
-				return "<invalid>"
-			}
-			return since(metav1.NewTime(at), now)
+// customCell returns a value as a cell of a type; nil: it is not of that type.
+func customCell(kind string, value any, now time.Time) any {
+	text, isText := value.(string)
+	_, isBoolean := value.(bool)
+	_, isInteger := value.(int64)
+	switch {
+	case value == nil:
+	case kind == "date" && isText:
+		at, err := time.Parse(time.RFC3339, text)
+		if err != nil {
+			return "<invalid>"
 		}
-		if !isText {
-			encoded, _ := json.Marshal(value) // cannot fail: it was JSON
-			text = string(encoded)
-		}
-		texts = append(texts, text)
+		return since(metav1.NewTime(at), now)
+	case kind == "string" && !isText:
+		encoded, _ := json.Marshal(value) // cannot fail: it was JSON
+		return string(encoded)
+	case kind == "string", kind == "boolean" && isBoolean, kind == "integer" && isInteger,
+		kind == "number" && (isInteger || reflect.ValueOf(value).CanFloat()):
+		return value
 	}
-	return strings.Join(texts, " ")
+	return nil
+}
+
+// quotaCells says how much of each resource is used: first of requests and counts, then of limits.
+func quotaCells(obj api.Object, now time.Time) []string {
+	status := &obj.(*corev1.ResourceQuota).Status
+	var requests, limits []string
+	for _, name := range slices.Sorted(maps.Keys(status.Hard)) {
+		used, hard := status.Used[name], status.Hard[name]
+		if text := fmt.Sprintf("%s: %s/%s", name, &used, &hard); strings.HasPrefix(string(name), "limits.") {
+			limits = append(limits, text)
+		} else {
+			requests = append(requests, text)
+		}
+	}
+	return []string{obj.GetName(), strings.Join(requests, ", "), strings.Join(limits, ", "), age(obj, now)}
 }

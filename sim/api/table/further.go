@@ -34,10 +34,9 @@ func (t table) without(absent bool, names ...string) table {
 	}
 	var kept []int
 	less := table{}
-	for i, name := range t.columns {
-		if !slices.Contains(names, name) {
-			kept = append(kept, i)
-			less.columns, less.wide = append(less.columns, name), append(less.wide, t.wide[i])
+	for i, c := range t.columns {
+		if !slices.Contains(names, c.Name) {
+			kept, less.columns = append(kept, i), append(less.columns, c)
 		}
 	}
 	less.cells = func(obj api.Object, now time.Time) []string {
@@ -51,59 +50,55 @@ func (t table) without(absent bool, names ...string) table {
 	return less
 }
 
-// furtherTable returns the table of a type of which print.go has none.
+// furtherTable returns the table of a type that tableOf does not have.
 func furtherTable(res *api.Resource, minor int) table {
-	if res.Version != nil {
-		return customTable(res.Version.Columns)
-	}
-	const bindings = "NAME ROLE AGE|USERS GROUPS SERVICEACCOUNTS"
-	if res.GVK.Kind == "ComponentStatus" {
-		return columns("NAME STATUS MESSAGE ERROR", componentStatusCells)
-	}
+	const bindings = "Name Role Age|Users Groups ServiceAccounts"
 	switch res {
+	case api.ComponentStatuses:
+		return columns("Name Status Message Error", componentStatusCells)
 	case api.Jobs:
-		return columns("NAME STATUS COMPLETIONS DURATION AGE|CONTAINERS IMAGES SELECTOR", jobCells).
-			without(minor < 30, "STATUS")
+		return columns("Name Status Completions Duration Age|Containers Images Selector", jobCells).
+			without(minor < 30, "Status")
 	case api.CronJobs:
-		return columns("NAME SCHEDULE TIMEZONE SUSPEND ACTIVE LAST_SCHEDULE AGE|CONTAINERS IMAGES SELECTOR", cronJobCells).
-			without(minor < 30, "TIMEZONE")
+		return columns("Name Schedule Timezone Suspend:bool Active:int Last_Schedule Age"+workload, cronJobCells).
+			without(minor < 30, "Timezone")
 	case api.PodDisruptionBudgets:
-		return columns("NAME MIN_AVAILABLE MAX_UNAVAILABLE ALLOWED_DISRUPTIONS AGE", budgetCells)
+		return columns("Name Min_Available Max_Unavailable Allowed_Disruptions:int Age", budgetCells)
 	case api.ReplicationControllers:
-		return columns("NAME DESIRED CURRENT READY AGE|CONTAINERS IMAGES SELECTOR", replicationControllerCells)
+		return columns("Name Desired:int Current:int Ready:int Age|Containers Images Selector", replicationControllerCells)
 	case api.Ingresses:
-		return columns("NAME CLASS HOSTS ADDRESS PORTS AGE", ingressCells).without(minor < 18, "CLASS")
+		return columns("Name Class Hosts Address Ports Age", ingressCells).without(minor < 18, "Class")
 	case api.IngressClasses:
-		return columns("NAME CONTROLLER PARAMETERS AGE", ingressClassCells)
+		return columns("Name Controller Parameters Age", ingressClassCells)
 	case api.NetworkPolicies:
-		return columns("NAME POD-SELECTOR AGE", networkPolicyCells)
+		return columns("Name Pod-Selector Age", networkPolicyCells)
 	case api.Endpoints:
-		return columns("NAME ENDPOINTS AGE", endpointsCells)
+		return columns("Name Endpoints Age", endpointsCells)
 	case api.EndpointSlices:
-		return columns("NAME ADDRESSTYPE PORTS ENDPOINTS AGE", sliceCells)
+		return columns("Name AddressType Ports Endpoints Age", sliceCells)
 	case api.PersistentVolumeClaims:
-		return columns("NAME STATUS VOLUME CAPACITY ACCESS_MODES STORAGECLASS VOLUMEATTRIBUTESCLASS AGE|VOLUMEMODE",
-			claimCells).without(minor < 30, "VOLUMEATTRIBUTESCLASS").without(minor < 15, "VOLUMEMODE")
+		return columns("Name Status Volume Capacity Access_Modes StorageClass VolumeAttributesClass Age|VolumeMode",
+			claimCells).without(minor < 30, "VolumeAttributesClass").without(minor < 15, "VolumeMode")
 	case api.PersistentVolumes:
-		return columns("NAME CAPACITY ACCESS_MODES RECLAIM_POLICY STATUS CLAIM STORAGECLASS VOLUMEATTRIBUTESCLASS REASON "+
-			"AGE|VOLUMEMODE", volumeCells).without(minor < 30, "VOLUMEATTRIBUTESCLASS").without(minor < 15, "VOLUMEMODE")
+		return columns("Name Capacity Access_Modes Reclaim_Policy Status Claim StorageClass VolumeAttributesClass Reason "+
+			"Age|VolumeMode", volumeCells).without(minor < 30, "VolumeAttributesClass").without(minor < 15, "VolumeMode")
 	case api.StorageClasses:
-		return columns("NAME PROVISIONER RECLAIMPOLICY VOLUMEBINDINGMODE ALLOWVOLUMEEXPANSION AGE", storageClassCells).
-			without(minor < 17, "RECLAIMPOLICY", "VOLUMEBINDINGMODE", "ALLOWVOLUMEEXPANSION")
+		return columns("Name Provisioner ReclaimPolicy VolumeBindingMode AllowVolumeExpansion# Age", storageClassCells).
+			without(minor < 17, "ReclaimPolicy", "VolumeBindingMode", "AllowVolumeExpansion")
 	case api.HorizontalPodAutoscalers:
-		return columns("NAME REFERENCE TARGETS MINPODS MAXPODS REPLICAS AGE",
+		return columns("Name Reference Targets MinPods MaxPods# Replicas# Age",
 			func(obj api.Object, now time.Time) []string { return autoscalerCells(obj, now, minor) })
 	case api.RoleBindings, api.ClusterRoleBindings:
 		return columns(bindings, bindingCells)
 	case api.Secrets:
-		return columns("NAME TYPE DATA AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Type Data# Age", func(obj api.Object, now time.Time) []string {
 			s := obj.(*corev1.Secret)
 			return []string{s.Name, string(s.Type), strconv.Itoa(len(s.Data)), age(s, now)}
 		})
 	case api.ServiceAccounts:
-		return columns("NAME SECRETS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Secrets# Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*corev1.ServiceAccount).Secrets)), age(obj, now)}
-		}).without(minor >= 35, "SECRETS")
+		}).without(minor >= 35, "Secrets")
 	}
 	return rareTable(res, minor)
 }
@@ -111,42 +106,40 @@ func furtherTable(res *api.Resource, minor int) table {
 func rareTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.ResourceQuotas:
-		// The columns of what is used are filled in by a controller.
 		if minor >= 33 {
-			return columns("NAME REQUEST LIMIT AGE", func(obj api.Object, now time.Time) []string {
-				return []string{obj.GetName(), "", "", age(obj, now)}
-			})
+			return columns("Name Request Limit Age", quotaCells)
 		}
-		return columns("NAME AGE REQUEST LIMIT", func(obj api.Object, now time.Time) []string {
-			return []string{obj.GetName(), age(obj, now), "", ""}
-		}).without(minor < 13, "REQUEST", "LIMIT")
+		return columns("Name Age Request Limit", func(obj api.Object, now time.Time) []string {
+			today := quotaCells(obj, now)
+			return []string{today[0], today[3], today[1], today[2]}
+		}).without(minor < 13, "Request", "Limit")
 	case api.PriorityClasses:
-		return columns("NAME VALUE GLOBAL-DEFAULT AGE PREEMPTIONPOLICY", priorityClassCells).
-			without(minor < 32, "PREEMPTIONPOLICY").without(minor < 13, "VALUE", "GLOBAL-DEFAULT")
+		return columns("Name Value:int Global-Default:bool Age PreemptionPolicy", priorityClassCells).
+			without(minor < 32, "PreemptionPolicy").without(minor < 13, "Value", "Global-Default")
 	case api.IPAddresses:
-		return columns("NAME PARENTREF AGE", addressCells)
+		return columns("Name ParentRef Age", addressCells)
 	case api.CertificateSigningRequests:
-		return columns("NAME AGE SIGNERNAME REQUESTOR REQUESTEDDURATION CONDITION", signingRequestCells).
-			without(minor < 18, "SIGNERNAME").without(minor < 22, "REQUESTEDDURATION")
+		return columns("Name Age SignerName Requestor RequestedDuration Condition", signingRequestCells).
+			without(minor < 18, "SignerName").without(minor < 22, "RequestedDuration")
 	case api.RuntimeClasses:
-		return columns("NAME HANDLER AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Handler Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), obj.(*nodev1.RuntimeClass).Handler, age(obj, now)}
 		})
 	case api.ControllerRevisions:
-		return columns("NAME CONTROLLER REVISION AGE", controllerRevisionCells)
+		return columns("Name Controller Revision# Age", controllerRevisionCells)
 	case api.MutatingWebhookConfigurations:
-		return columns("NAME WEBHOOKS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
 			n := len(obj.(*admissionv1.MutatingWebhookConfiguration).Webhooks)
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
 	case api.ValidatingWebhookConfigurations:
-		return columns("NAME WEBHOOKS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
 			n := len(obj.(*admissionv1.ValidatingWebhookConfiguration).Webhooks)
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
-	case api.Roles, api.ClusterRoles, api.LimitRanges, api.CustomResourceDefinitions:
+	case api.Roles, api.ClusterRoles, api.LimitRanges, api.CustomResourceDefinitions, api.CSIStorageCapacities:
 		if minor >= 18 {
-			return columns("NAME CREATED_AT", func(obj api.Object, _ time.Time) []string {
+			return columns("Name Created_At:date", func(obj api.Object, _ time.Time) []string {
 				return []string{obj.GetName(), obj.GetCreationTimestamp().UTC().Format(time.RFC3339)}
 			})
 		}

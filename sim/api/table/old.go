@@ -19,16 +19,16 @@ import (
 func oldTable(res *api.Resource, minor int) (table, bool) {
 	switch {
 	case res == api.Deployments && minor < 13:
-		return columns("NAME DESIRED CURRENT UP-TO-DATE AVAILABLE AGE"+workload, oldDeploymentCells), true
+		return columns("Name Desired# Current# Up-to-date# Available# Age"+workload, oldDeploymentCells), true
 	case res == api.StatefulSets && minor < 13:
-		return columns("NAME DESIRED CURRENT AGE|CONTAINERS IMAGES", oldStatefulSetCells), true
+		return columns("Name Desired# Current# Age|Containers Images", oldStatefulSetCells), true
 	case res == api.Jobs && minor < 12:
-		return columns("NAME DESIRED SUCCESSFUL AGE"+workload, oldJobCells), true
+		return columns("Name Desired Successful:int Age"+workload, oldJobCells), true
 	case res == api.Events && minor < 12:
-		return columns("LAST_SEEN FIRST_SEEN COUNT NAME KIND SUBOBJECT TYPE REASON SOURCE MESSAGE",
+		return columns("Last_Seen First_Seen Count# Name Kind Subobject Type Reason Source Message",
 			oldEventCells(7, 8, 9, -1, 4, 1, 2, 5, 6)), true
 	case res == api.Events && minor < 14:
-		return columns("LAST_SEEN TYPE REASON KIND|SOURCE|MESSAGE|SUBOBJECT FIRST_SEEN COUNT NAME",
+		return columns("Last_Seen Type Reason Kind|Source|Message|Subobject First_Seen Count# Name",
 			oldEventCells(1, 2, -1, 5, 6, 4, 7, 8, 9)), true
 	}
 	return table{}, false

@@ -23,32 +23,24 @@ import (
 func systemTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.PodTemplates:
-		return columns("NAME CONTAINERS IMAGES POD_LABELS", podTemplateCells)
+		return columns("Name Containers Images Pod_Labels", podTemplateCells)
 	case api.VolumeAttachments:
 		if minor >= 15 {
-			return columns("NAME ATTACHER PV NODE ATTACHED AGE", attachmentCells)
+			return columns("Name Attacher PV Node Attached:bool Age", attachmentCells)
 		}
 	case api.VolumeAttributesClasses:
-		return columns("NAME DRIVERNAME AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name DriverName Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), obj.(*storagev1.VolumeAttributesClass).DriverName, age(obj, now)}
 		})
 	case api.CSINodes:
-		return columns("NAME DRIVERS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Drivers:int Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*storagev1.CSINode).Spec.Drivers)), age(obj, now)}
-		}).without(minor < 17, "DRIVERS")
+		}).without(minor < 17, "Drivers")
 	case api.CSIDrivers:
-		return columns("NAME ATTACHREQUIRED PODINFOONMOUNT STORAGECAPACITY TOKENREQUESTS REQUIRESREPUBLISH MODES AGE",
-			driverCells).without(minor < 19, "STORAGECAPACITY").without(minor < 20, "TOKENREQUESTS", "REQUIRESREPUBLISH").
-			without(minor < 17, "ATTACHREQUIRED", "PODINFOONMOUNT", "MODES")
-	case api.CSIStorageCapacities:
-		return columns("NAME STORAGECLASSNAME CAPACITY", func(obj api.Object, _ time.Time) []string {
-			c := obj.(*storagev1.CSIStorageCapacity)
-			capacity := "<unset>"
-			if c.Capacity != nil {
-				capacity = c.Capacity.String()
-			}
-			return []string{c.Name, c.StorageClassName, capacity}
-		})
+		return columns("Name AttachRequired:bool PodInfoOnMount:bool StorageCapacity:bool TokenRequests "+
+			"RequiresRepublish:bool Modes Age",
+			driverCells).without(minor < 19, "StorageCapacity").without(minor < 20, "TokenRequests", "RequiresRepublish").
+			without(minor < 17, "AttachRequired", "PodInfoOnMount", "Modes")
 	}
 	return policyTable(res)
 }
@@ -56,17 +48,17 @@ func systemTable(res *api.Resource, minor int) table {
 func policyTable(res *api.Resource) table {
 	switch res {
 	case api.ServiceCIDRs:
-		return columns("NAME CIDRS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name CIDRs Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strings.Join(obj.(*networkingv1.ServiceCIDR).Spec.CIDRs, ","), age(obj, now)}
 		})
 	case api.APIServices:
-		return columns("NAME SERVICE AVAILABLE AGE", apiServiceCells)
+		return columns("Name Service Available Age", apiServiceCells)
 	case api.FlowSchemas:
-		return columns("NAME PRIORITYLEVEL MATCHINGPRECEDENCE DISTINGUISHERMETHOD AGE MISSINGPL", flowSchemaCells)
+		return columns("Name PriorityLevel MatchingPrecedence# DistinguisherMethod Age MissingPL", flowSchemaCells)
 	case api.PriorityLevelConfigurations:
-		return columns("NAME TYPE NOMINALCONCURRENCYSHARES QUEUES HANDSIZE QUEUELENGTHLIMIT AGE", priorityLevelCells)
+		return columns("Name Type NominalConcurrencyShares# Queues# HandSize# QueueLengthLimit# Age", priorityLevelCells)
 	case api.ValidatingAdmissionPolicies:
-		return columns("NAME VALIDATIONS PARAMKIND AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Validations:int ParamKind Age", func(obj api.Object, now time.Time) []string {
 			p := obj.(*admissionv1.ValidatingAdmissionPolicy)
 			kind := "<unset>"
 			if k := p.Spec.ParamKind; k != nil {
@@ -75,7 +67,7 @@ func policyTable(res *api.Resource) table {
 			return []string{p.Name, strconv.Itoa(len(p.Spec.Validations)), kind, age(obj, now)}
 		})
 	case api.ValidatingAdmissionPolicyBindings:
-		return columns("NAME POLICYNAME PARAMREF AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name PolicyName ParamRef Age", func(obj api.Object, now time.Time) []string {
 			b := obj.(*admissionv1.ValidatingAdmissionPolicyBinding)
 			param := "<unset>"
 			if r := b.Spec.ParamRef; r != nil && r.Name != "" {
@@ -86,9 +78,9 @@ func policyTable(res *api.Resource) table {
 			return []string{b.Name, b.Spec.PolicyName, param, age(obj, now)}
 		})
 	case api.ResourceClaims:
-		return columns("NAME STATE AGE", claimStateCells)
+		return columns("Name State Age", claimStateCells)
 	case api.ResourceSlices:
-		return columns("NAME NODE DRIVER POOL AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Node Driver Pool Age", func(obj api.Object, now time.Time) []string {
 			s := obj.(*resourcev1.ResourceSlice)
 			node := ""
 			if s.Spec.NodeName != nil {
@@ -97,7 +89,7 @@ func policyTable(res *api.Resource) table {
 			return []string{s.Name, node, s.Spec.Driver, s.Spec.Pool.Name, age(obj, now)}
 		})
 	}
-	return columns("NAME AGE", func(obj api.Object, now time.Time) []string {
+	return columns("Name Age", func(obj api.Object, now time.Time) []string {
 		return []string{obj.GetName(), age(obj, now)}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,51 +27,100 @@ import (
 
 // table makes the rows of a resource.
 type table struct {
-	columns []string
-	wide    []bool // columns that only -o wide shows
+	columns []column
 	cells   func(obj api.Object, now time.Time) []string
 }
 
-// columns makes a table: names with underscores for spaces; those between bars are wide.
+type column struct {
+	metav1.TableColumnDefinition
+	typed bool // a cell that is a number or a boolean is sent as one
+}
+
+// columns makes a table. Names have underscores for spaces, and those between bars are wide. A name may end with its
+// type (:int, :bool, :date), or with # for a column of strings whose cells are numbers or booleans, as upstream has.
 func columns(names string, cells func(api.Object, time.Time) []string) table {
 	t := table{cells: cells}
 	for i, part := range strings.Split(names, "|") {
-		for _, name := range strings.Fields(part) {
-			t.columns = append(t.columns, strings.ReplaceAll(name, "_", " "))
-			t.wide = append(t.wide, i%2 == 1)
+		for _, word := range strings.Fields(part) {
+			word, typed := strings.CutSuffix(word, "#")
+			name, kind, has := strings.Cut(word, ":")
+			c := defined(strings.ReplaceAll(name, "_", " "))
+			if has {
+				c.Type = map[string]string{"int": "integer", "bool": "boolean", "date": "date"}[kind]
+			}
+			c.Priority = int32(i % 2)
+			t.columns = append(t.columns, column{c, typed || has})
 		}
 	}
 	return t
 }
 
-// Make returns the table that an API server of a minor release makes of objects of one resource.
+// defined returns a column of strings.
+func defined(name string) metav1.TableColumnDefinition {
+	c := metav1.TableColumnDefinition{Name: name, Type: "string"}
+	switch name {
+	case "Name":
+		c.Format, c.Description = "name", metav1.ObjectMeta{}.SwaggerDoc()["name"]
+	case "Age", "Created At":
+		c.Description = metav1.ObjectMeta{}.SwaggerDoc()["creationTimestamp"]
+	}
+	return c
+}
+
+// value returns a cell as it is sent.
+func (c *column) value(cell string) any {
+	if !c.typed {
+		return cell
+	}
+	if n, err := strconv.ParseInt(cell, 10, 64); err == nil {
+		return n
+	}
+	if cell == "true" || cell == "false" {
+		return cell == "true"
+	}
+	return cell
+}
+
+// Make returns the table that an API server of a minor release makes of objects of one resource, or of its subresource
+// scale. Each row has its whole object.
 func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *metav1.Table {
-	t := tableOf(res, minor)
-	made := &metav1.Table{}
-	for i, name := range t.columns {
-		column := metav1.TableColumnDefinition{Name: name, Type: "string"}
-		if name == "NAME" {
-			column.Format = "name"
-		}
-		if t.wide[i] {
-			column.Priority = 1
-		}
-		made.ColumnDefinitions = append(made.ColumnDefinitions, column)
+	var t table
+	switch {
+	case len(objects) == 1 && isScale(objects[0]):
+		t = columns("Name Desired:int Available:int Age", scaleCells)
+	case res.Version != nil:
+		return customTable(res.Version.Columns, objects, now)
+	default:
+		t = tableOf(res, minor)
+	}
+	made := &metav1.Table{Rows: make([]metav1.TableRow, 0, len(objects))}
+	for _, c := range t.columns {
+		made.ColumnDefinitions = append(made.ColumnDefinitions, c.TableColumnDefinition)
 	}
 	for _, obj := range objects {
 		row := metav1.TableRow{Object: runtime.RawExtension{Object: obj}}
 		for i, cell := range t.cells(obj, now) {
-			if created := obj.GetCreationTimestamp(); t.columns[i] == "AGE" && minor < 12 && !created.IsZero() {
+			if created := obj.GetCreationTimestamp(); t.columns[i].Name == "Age" && minor < 12 && !created.IsZero() {
 				cell = duration.ShortHumanDuration(now.Sub(created.Time)) // one unit alone (translateTimestamp)
 			}
-			row.Cells = append(row.Cells, cell)
+			row.Cells = append(row.Cells, t.columns[i].value(cell))
 		}
 		made.Rows = append(made.Rows, row)
 	}
 	return made
 }
 
-const workload = "|CONTAINERS IMAGES SELECTOR"
+func isScale(obj api.Object) bool {
+	_, is := obj.(*autoscalingv1.Scale)
+	return is
+}
+
+func scaleCells(obj api.Object, now time.Time) []string {
+	s := obj.(*autoscalingv1.Scale)
+	return []string{s.Name, count(s.Spec.Replicas), count(s.Status.Replicas), age(s, now)}
+}
+
+const workload = "|Containers Images Selector"
 
 func tableOf(res *api.Resource, minor int) table {
 	if old, has := oldTable(res, minor); has {
@@ -78,36 +128,37 @@ func tableOf(res *api.Resource, minor int) table {
 	}
 	switch res {
 	case api.Pods:
-		return columns("NAME READY STATUS RESTARTS AGE|IP NODE NOMINATED_NODE READINESS_GATES",
+		return columns("Name Ready Status Restarts Age|IP Node Nominated_Node Readiness_Gates",
 			func(obj api.Object, now time.Time) []string {
 				return podCells(obj.(*corev1.Pod), now, minor)
-			}).without(minor < 13, "READINESS GATES")
+			}).without(minor < 13, "Readiness Gates")
 	case api.Nodes:
-		return columns("NAME STATUS ROLES AGE VERSION|INTERNAL-IP EXTERNAL-IP OS-IMAGE KERNEL-VERSION CONTAINER-RUNTIME",
+		return columns("Name Status Roles Age Version|Internal-IP External-IP OS-Image Kernel-Version Container-Runtime",
 			func(obj api.Object, now time.Time) []string { return nodeCells(obj, now, minor) })
 	case api.Deployments:
-		return columns("NAME READY UP-TO-DATE AVAILABLE AGE"+workload, deploymentCells)
+		return columns("Name Ready Up-to-date# Available# Age"+workload, deploymentCells)
 	case api.ReplicaSets:
-		return columns("NAME DESIRED CURRENT READY AGE"+workload, replicaSetCells)
+		return columns("Name Desired:int Current:int Ready:int Age"+workload, replicaSetCells)
 	case api.DaemonSets:
-		return columns("NAME DESIRED CURRENT READY UP-TO-DATE AVAILABLE NODE_SELECTOR AGE"+workload, daemonSetCells)
+		return columns("Name Desired:int Current:int Ready:int Up-to-date:int Available:int Node_Selector Age"+workload,
+			daemonSetCells)
 	case api.StatefulSets:
-		return columns("NAME READY AGE|CONTAINERS IMAGES", statefulSetCells)
+		return columns("Name Ready Age|Containers Images", statefulSetCells)
 	case api.Leases:
-		return columns("NAME HOLDER AGE", leaseCells)
+		return columns("Name Holder Age", leaseCells)
 	case api.Namespaces:
-		return columns("NAME STATUS AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Status Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), string(obj.(*corev1.Namespace).Status.Phase), age(obj, now)}
 		})
 	case api.ConfigMaps:
-		return columns("NAME DATA AGE", func(obj api.Object, now time.Time) []string {
+		return columns("Name Data# Age", func(obj api.Object, now time.Time) []string {
 			cm := obj.(*corev1.ConfigMap)
 			return []string{obj.GetName(), strconv.Itoa(len(cm.Data) + len(cm.BinaryData)), age(obj, now)}
 		})
 	case api.Services:
-		return columns("NAME TYPE CLUSTER-IP EXTERNAL-IP PORT(S) AGE|SELECTOR", serviceCells)
+		return columns("Name Type Cluster-IP External-IP Port(s) Age|Selector", serviceCells)
 	case api.Events:
-		return columns("LAST_SEEN TYPE REASON OBJECT|SUBOBJECT SOURCE|MESSAGE|FIRST_SEEN COUNT NAME", eventCells)
+		return columns("Last_Seen Type Reason Object|Subobject Source|Message|First_Seen Count# Name", eventCells)
 	}
 	return furtherTable(res, minor)
 }

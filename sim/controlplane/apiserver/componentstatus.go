@@ -1,11 +1,12 @@
 package apiserver
 
 import (
-	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
@@ -20,20 +21,46 @@ import (
 // scheduler, and of its etcd servers. Leaves out: the plain HTTP ports that it asked up to v1.19.
 
 const (
-	componentStatusPath = "/api/v1/componentstatuses"
 	componentProbeLimit = 20 * time.Second // validator.go probeTimeOut
 	// The minor release whose prober says of etcd only that it is ok (storage_core.go, v1.28).
 	etcdServerProber = 28
 )
 
-func (s *Server) componentStatuses(p *sim.Proc) *api.Response {
-	list := corev1.ComponentStatusList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ComponentStatusList"}}
+func (s *Server) answerComponentStatuses(p *sim.Proc, call *hardware.Call, r *api.Request) {
+	if r.Verb != api.Get && r.Verb != api.List {
+		call.Fail(apierrors.NewMethodNotSupported(r.Resource.GroupResource(), string(r.Verb)))
+		return
+	}
+	f, scope, err := newFilter(r)
+	if err != nil {
+		call.Fail(err)
+		return
+	}
+	resp := &api.Response{Status: 200, Release: s.release}
+	resp.Items = slices.DeleteFunc(s.componentStatuses(p), func(obj api.Object) bool {
+		return scope.name != "" && obj.GetName() != scope.name || !f.matchesObject(obj)
+	})
+	if r.Verb == api.Get {
+		if len(resp.Items) == 0 {
+			call.Fail(apierrors.NewNotFound(r.Resource.GroupResource(), r.Name))
+			return
+		}
+		resp.Object, resp.Items = resp.Items[0], nil
+	}
+	if deprecated := warnings.OfVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
+		resp.Warnings = []string{deprecated}
+	}
+	s.addTable(r, resp)
+	call.Reply(resp)
+}
+
+func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 	add := func(name string, healthy bool, message, problem string) {
 		status := corev1.ConditionTrue
 		if !healthy {
 			status = corev1.ConditionFalse
 		}
-		list.Items = append(list.Items, corev1.ComponentStatus{ObjectMeta: metav1.ObjectMeta{Name: name},
+		list = append(list, &corev1.ComponentStatus{ObjectMeta: metav1.ObjectMeta{Name: name},
 			Conditions: []corev1.ComponentCondition{{Type: corev1.ComponentHealthy, Status: status, Message: message,
 				Error: problem}}})
 	}
@@ -60,13 +87,5 @@ func (s *Server) componentStatuses(p *sim.Proc) *api.Response {
 			add(fmt.Sprintf("etcd-%d", i), true, healthy, "")
 		}
 	}
-	text, err := json.Marshal(&list)
-	if err != nil {
-		panic(err) // cannot fail: API objects have a form in JSON
-	}
-	resp := &api.Response{Status: 200, Body: string(text), Release: s.release}
-	if deprecated := warnings.OfVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
-		resp.Warnings = []string{deprecated}
-	}
-	return resp
+	return list
 }

@@ -65,7 +65,7 @@ func (d *directWatch) on(resp *raft.WatchResponse) {
 	case resp.Canceled:
 		d.end(apierrors.NewInternalError(errors.New(resp.CancelReason)))
 	case resp.IsProgressNotify() && d.bookmark:
-		d.call.Send(d.cache.watchers.bookmark(resp.Header.Revision))
+		d.send(d.cache.watchers.bookmark(resp.Header.Revision))
 	default:
 		for i := range resp.Events {
 			d.showEvent(&resp.Events[i])
@@ -119,6 +119,6 @@ func (d *directWatch) end(err error) {
 // sendItems tells a watcher of objects that are there when it begins.
 func (q *request) sendItems(w *watcher, items []api.Object) {
 	for _, obj := range items {
-		w.call.Send(&api.WatchEvent{Type: api.Added, Object: obj, Cause: api.CauseOf(q.server.kernel, obj)})
+		w.send(&api.WatchEvent{Type: api.Added, Object: obj, Cause: api.CauseOf(q.server.kernel, obj)})
 	}
 }

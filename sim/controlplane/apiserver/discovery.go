@@ -53,7 +53,7 @@ func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func())
 // discover answers with the server's release and its custom resources.
 func (s *Server) discover(call *hardware.Call) {
 	s.whenListed(&s.catalog.definitions, api.CustomResourceDefinitions, func() {
-		call.Reply(&api.Response{Status: 200, Release: s.release, Date: s.process.Machine().Clock().Now(),
+		call.Reply(&api.Response{Status: 200, Release: s.release,
 			Custom: s.customResources(), Syncing: s.catalog.definitions.listed == 0})
 	})
 }

@@ -114,8 +114,6 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 		s.scope.Begin("request", func(p *sim.Proc) { s.passOnMetrics(p, call, r) })
 	case path == "/version":
 		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.version(), Release: s.release})
-	case path == componentStatusPath:
-		s.scope.Begin("request", func(p *sim.Proc) { call.Reply(s.componentStatuses(p)) })
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
 		s.scope.Begin("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
 	default:

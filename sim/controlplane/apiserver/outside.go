@@ -19,7 +19,7 @@ func (q *request) forPeople() bool { return q.Outside || strings.HasPrefix(q.Use
 func (q *request) accept() {
 	if q.Outside && !q.accepted {
 		q.accepted = true
-		q.call.Send(&api.Response{Status: 200, Release: q.server.release, Date: q.server.process.Machine().Clock().Now()})
+		q.call.Send(&api.Response{Status: 200, Release: q.server.release})
 	}
 }
 
@@ -42,12 +42,13 @@ func (q *request) watchList(p *sim.Proc) {
 		q.call.Reply(&api.Response{Status: 200})
 		return
 	}
-	q.sendItems(&watcher{call: q.call}, list.Items)
+	w := &watcher{call: q.call, tables: q.tables()}
+	q.sendItems(w, list.Items)
 	if q.AllowWatchBookmarks {
 		end := q.Resource.New()
 		end.SetResourceVersion(list.ResourceVersion)
 		end.SetAnnotations(map[string]string{metav1.InitialEventsAnnotationKey: "true"})
-		q.call.Send(&api.WatchEvent{Type: api.Bookmark, Object: end})
+		w.send(&api.WatchEvent{Type: api.Bookmark, Object: end})
 	}
 	own.ResourceVersion, own.SendInitialEvents = list.ResourceVersion, false
 	q.watch(q.call)

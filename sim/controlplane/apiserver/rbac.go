@@ -254,7 +254,7 @@ func open(a action, known bool) bool {
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(a.path, "/"), "/")
 	public := slices.Contains([]string{"healthz", "livez", "readyz", "version"}, first)
-	return a.path != componentStatusPath && a.verb == string(api.Get) &&
+	return a.verb == string(api.Get) &&
 		(public || known && slices.Contains([]string{"api", "apis", "openapi"}, first))
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/table"
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
 )
@@ -33,6 +34,22 @@ func (q *request) get(p *sim.Proc) (*api.Response, error) {
 		return &api.Response{Object: scale, Status: 200}, err
 	}
 	return &api.Response{Object: obj, Status: 200}, nil
+}
+
+// addTable gives an answer the table that the request asks for.
+func (s *Server) addTable(r *api.Request, resp *api.Response) {
+	switch {
+	case !r.Table:
+	case resp.Object != nil:
+		resp.Table = s.table(r.Resource, []api.Object{resp.Object})
+	default:
+		resp.Table = s.table(r.Resource, resp.Items)
+	}
+}
+
+// table has the columns of this server's release, and ages by its clock.
+func (s *Server) table(r *api.Resource, objects []api.Object) *metav1.Table {
+	return table.Make(r, objects, s.process.Machine().Clock().Now(), s.release.Minor)
 }
 
 func (q *request) getObject(p *sim.Proc) (api.Object, error) {
@@ -372,7 +389,7 @@ func (q *request) watch(call *hardware.Call) {
 		call.Fail(err)
 		return
 	}
-	w := &watcher{call: call, scope: scope, filter: f, after: wanted, bookmark: q.AllowWatchBookmarks}
+	w := &watcher{call: call, scope: scope, filter: f, after: wanted, bookmark: q.AllowWatchBookmarks, tables: q.tables()}
 	switch {
 	case c == nil:
 		q.accept()

@@ -194,6 +194,10 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		})
 		return
 	}
+	if r.Resource == api.ComponentStatuses {
+		s.scope.Begin("request", func(p *sim.Proc) { s.answerComponentStatuses(p, call, r) })
+		return
+	}
 	if s.registryOf(r.Resource) == nil {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
@@ -273,7 +277,7 @@ func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Pro
 			}
 		}
 		resp.Warnings, resp.Release = q.warnings, q.server.release
-		resp.Date = q.server.process.Machine().Clock().Now()
+		q.server.addTable(q.Request, resp)
 		q.call.Reply(resp)
 	}
 	q.call.Release()

@@ -45,6 +45,7 @@ type watcher struct {
 	bookmark bool
 	closed   bool
 	timer    sim.Timer
+	tables   *request // that asks for tables; nil: it does not
 
 	group *watcherList
 	links [2]link // among those of the cache, of the group
@@ -211,11 +212,11 @@ func (w *watcher) show(ev *cacheEvent) {
 	was := ev.previous != nil && w.sees(c, ev.previous)
 	switch {
 	case is && was:
-		w.call.Send(c.watchers.message(ev, api.Modified))
+		w.send(c.watchers.message(ev, api.Modified))
 	case is:
-		w.call.Send(c.watchers.message(ev, api.Added))
+		w.send(c.watchers.message(ev, api.Added))
 	case was:
-		w.call.Send(c.watchers.message(ev, api.Deleted))
+		w.send(c.watchers.message(ev, api.Deleted))
 	default:
 		return
 	}
@@ -276,7 +277,7 @@ func (s *watcherSet) sendBookmarks() {
 			continue
 		}
 		if revision := s.cache.revision; revision > w.sent && revision > w.after {
-			w.call.Send(s.bookmark(revision))
+			w.send(s.bookmark(revision))
 			w.sent = revision
 		}
 		s.bookmarkLater(w)
@@ -294,4 +295,24 @@ func (s *watcherSet) bookmark(revision int64) *api.WatchEvent {
 		s.marked, s.markedAt = &api.WatchEvent{Type: api.Bookmark, Object: object}, revision
 	}
 	return s.marked
+}
+
+// send sends an event, with its table if the client has asked for one.
+func (w *watcher) send(e *api.WatchEvent) {
+	if q := w.tables; q != nil {
+		own := *e // other watchers share it
+		objects := []api.Object{e.Object}
+		if e.Type == api.Bookmark {
+			objects = nil
+		}
+		own.Table, e = q.server.table(q.Resource, objects), &own
+	}
+	w.call.Send(e)
+}
+
+func (q *request) tables() *request {
+	if !q.Table {
+		return nil
+	}
+	return q
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -18,7 +17,6 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"ksim/sim/api"
-	"ksim/sim/api/table"
 	"ksim/sim/outside"
 )
 
@@ -112,7 +110,7 @@ func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
 			Name: r.Name, Group: r.Resource.GVK.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
 	}
-	obj, err := x.transformed(resp.Object, resp.Date)
+	obj, err := x.transformed(resp.Object, resp.Table)
 	if err != nil {
 		return nil, err
 	}
@@ -131,11 +129,11 @@ func returnsDeleted(r *api.Resource) bool {
 	return r.GVK.Group == api.ResourceClaims.GVK.Group
 }
 
-// transformed returns one object in the form that the client has asked for.
-func (x *exchange) transformed(obj api.Object, now time.Time) (runtime.Object, error) {
+// transformed returns one object in the form that the client has asked for, which may be its table.
+func (x *exchange) transformed(obj api.Object, t *metav1.Table) (runtime.Object, error) {
 	switch x.format.as {
 	case asTable:
-		return x.table([]api.Object{obj}, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()}, now)
+		return x.table(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
 	case asMetadata, asMetadataList:
 		return x.metadata(obj), nil
 	}
@@ -148,11 +146,12 @@ func (x *exchange) metadata(obj api.Object) *metav1.PartialObjectMetadata {
 	return partial
 }
 
-func (x *exchange) table(objects []api.Object, list metav1.ListMeta, now time.Time) (*metav1.Table, error) {
-	t := table.Make(x.mapping.Resource, objects, now, x.release.Minor)
+// table completes the server's table, and leaves in each row as much of its object as the client has asked for.
+func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
 	t.TypeMeta, t.ListMeta = x.format.meta(asTable), list
-	for i, obj := range objects {
+	for i := range t.Rows {
 		var err error
+		obj := t.Rows[i].Object.Object.(api.Object)
 		switch row := &t.Rows[i].Object; metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")) {
 		case metav1.IncludeNone:
 			row.Object = nil
@@ -180,7 +179,7 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 	l.APIVersion, l.Kind = x.mapping.GVK.GroupVersion().String(), x.mapping.GVK.Kind+"List"
 	switch d := x.mapping.Resource.Definition; {
 	case x.format.as == asTable:
-		t, err := x.table(resp.Items, l.Metadata, resp.Date)
+		t, err := x.table(resp.Table, l.Metadata)
 		if err != nil {
 			return nil, err
 		}
@@ -191,7 +190,7 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 		l.Kind = d.Spec.Names.ListKind
 	}
 	for i, item := range resp.Items {
-		obj, err := x.transformed(item, resp.Date)
+		obj, err := x.transformed(item, nil)
 		if err != nil {
 			return nil, err
 		}

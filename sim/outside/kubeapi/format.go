@@ -93,6 +93,7 @@ func (x *exchange) negotiate() error {
 		return notAcceptable("only the following media types are accepted: " + offered)
 	}
 	x.format = all[i]
+	x.request.Table = x.format.as == asTable
 	many := x.request.Verb == api.List || x.request.Verb == api.DeleteCollection
 	switch include := metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")); {
 	case x.format.as == asMetadata && many:

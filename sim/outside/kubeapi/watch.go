@@ -2,7 +2,6 @@ package kubeapi
 
 import (
 	"encoding/binary"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -18,9 +17,7 @@ import (
 // watch is a watch that is being written.
 type watch struct {
 	*exchange
-	date     time.Time // by the server's clock, when it accepted the watch
-	accepted sim.Time
-	headed   bool // a table with its columns has been sent
+	headed bool // a table with its columns has been sent
 }
 
 // serveWatch writes events until the server ends the watch.
@@ -42,7 +39,6 @@ func (x *exchange) serveWatch() error {
 func (w *watch) receive(message any) {
 	switch m := message.(type) {
 	case *api.Response:
-		w.date, w.accepted = m.Date, w.p.Now()
 		media := w.format.media
 		if media == mediaProtobuf {
 			media += ";stream=watch"
@@ -92,28 +88,18 @@ func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
 }
 
 func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
-	switch {
-	case e.Type == api.Error:
+	if e.Type == api.Error {
 		return statusOf(e.Err), nil
-	case w.format.as != asTable:
-		return w.transformed(e.Object, time.Time{})
 	}
-	objects := []api.Object{e.Object}
-	if e.Type == api.Bookmark {
-		objects = nil
+	if t := e.Table; t != nil {
+		if e.Type == api.Bookmark { // its row has the metadata, and empty cells
+			t.Rows = []metav1.TableRow{{Cells: make([]any, len(t.ColumnDefinitions)),
+				Object: runtime.RawExtension{Object: e.Object}}}
+		}
+		if w.headed {
+			t.ColumnDefinitions = nil
+		}
+		w.headed = true
 	}
-	now := w.date.Add(w.p.Now().Sub(w.accepted))
-	t, err := w.table(objects, metav1.ListMeta{ResourceVersion: e.Object.GetResourceVersion()}, now)
-	if err != nil {
-		return nil, err
-	}
-	if e.Type == api.Bookmark && len(e.Object.GetAnnotations()) > 0 { // the end of the initial events
-		t.Rows = []metav1.TableRow{{Cells: make([]any, len(t.ColumnDefinitions)),
-			Object: runtime.RawExtension{Object: w.metadata(e.Object)}}}
-	}
-	if w.headed {
-		t.ColumnDefinitions = nil
-	}
-	w.headed = true
-	return t, nil
+	return w.transformed(e.Object, e.Table)
 }

@@ -167,11 +167,13 @@ func (k *kubectl) postRaw(path string) error {
 		}
 		text = string(data)
 	}
-	r := k.requestOf(path)
+	r, err := k.requestOf("POST", path)
+	if err != nil {
+		return err
+	}
 	if r.Resource == nil {
 		return errNotServed
 	}
-	r.Verb = api.Create
 	if r.Subresource == "eviction" {
 		eviction := &policyv1.Eviction{}
 		if err := yaml.Unmarshal([]byte(text), eviction); err != nil {

@@ -276,9 +276,6 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	resp, err := k.client.Do(k.proc, r)
 	k.logRequest(asked, began, resp, err)
 	k.discovered(err)
-	if err == nil && !resp.Date.IsZero() {
-		k.date, k.dated = resp.Date, k.proc.Now()
-	}
 	if err == nil && resp.Release != nil {
 		k.remember(resp.Release)
 	}

@@ -11,7 +11,6 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"ksim/sim/api"
-	"ksim/sim/api/table"
 	"ksim/sim/shell/kubectl/output"
 )
 
@@ -65,25 +64,19 @@ func runGet(k *kubectl, args []string) error {
 		problems = append(problems, err)
 	}
 	for _, t := range asked {
-		objects, err := k.fetch(t)
+		one, err := k.find(t, g.format.IsTable())
 		switch {
 		case api.IsNotFound(err) && k.is("ignore-not-found"):
 		case err != nil:
 			problems = append(problems, err)
 		default:
-			found = append(found, group{t.resource, objects})
+			found = append(found, one)
 		}
 	}
 	if !g.format.IsTable() {
 		return g.printObjects(found, problems)
 	}
 	return g.printTables(found, problems)
-}
-
-// group is what one request has found.
-type group struct {
-	resource *api.Resource
-	objects  []api.Object
 }
 
 func (g *getter) validate(args []string) error {
@@ -182,17 +175,17 @@ func (g *getter) tablePrinter(res *api.Resource) output.Printer {
 
 // table returns the rows of what was found; nil if none can be sorted as asked, which kubectl does not say.
 func (g *getter) table(f group) *metav1.Table {
-	objects := f.objects
-	if g.sortBy != "" && len(objects) > 1 {
+	if g.sortBy != "" && len(f.objects) > 1 {
 		var err error
-		if objects, err = g.sorted(objects); err != nil {
+		if f.table.Rows, err = sortedAs(g, f.objects, f.table.Rows); err != nil {
 			return nil
 		}
 	}
-	return table.Make(f.resource, objects, g.serverTime(), g.release().Minor)
+	return f.table
 }
 
-func (g *getter) sorted(objects []api.Object) ([]api.Object, error) {
+// sortedAs puts a list, which has an entry for each object, into the order of --sort-by.
+func sortedAs[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 	contents := make([]map[string]any, len(objects))
 	for i, obj := range objects {
 		contents[i] = g.content(obj).Object
@@ -201,9 +194,9 @@ func (g *getter) sorted(objects []api.Object) ([]api.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	sorted := make([]api.Object, len(objects))
+	sorted := make([]T, len(objects))
 	for i, from := range order {
-		sorted[i] = objects[from]
+		sorted[i] = list[from]
 	}
 	return sorted, nil
 }
@@ -225,7 +218,7 @@ func (g *getter) printObjects(found []group, problems []error) error {
 		return err
 	}
 	if g.sortBy != "" && !g.single && len(objects) > 0 {
-		if objects, err = g.sorted(objects); err != nil {
+		if objects, err = sortedAs(g, objects, objects); err != nil {
 			return err
 		}
 	}

@@ -35,8 +35,6 @@ type kubectl struct {
 	status    int             // exit status when run returns nil
 	program   *api.Release    // which kubectl is; see own
 	served    *api.Release    // which the server is; see release
-	date      time.Time       // of the server's last answer, by its clock; zero: it has not answered
-	dated     sim.Time        // when that came
 	cause     string          // --record: the command as the history of rollouts shows it
 	made      []*api.Resource // by CustomResourceDefinitions, when asked
 	asked     bool

@@ -47,42 +47,63 @@ func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
 
 // fetch gets the object that a target names, or lists all of its type that the flags ask for.
 func (k *kubectl) fetch(t target) ([]api.Object, error) {
-	if t.resource == componentStatuses {
-		return k.statuses(t.name)
-	}
-	if t.name != "" {
-		r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name}
-		if k.flags.Lookup("subresource") != nil {
-			r.Subresource = k.text("subresource")
-		}
-		resp, err := k.do(r)
-		if err != nil {
-			return nil, err
-		}
-		return []api.Object{resp.Object}, nil
-	}
-	byLabel, byField, err := k.selectors()
-	if err != nil {
-		return nil, k.enhance(err, t.resource)
-	}
-	return k.list(t.resource, byLabel, byField)
+	found, err := k.find(t, false)
+	return found.objects, err
 }
 
-// list fetches a list in chunks, where the verb has --chunk-size (cli-runtime pkg/resource/helper.go FollowContinue).
-func (k *kubectl) list(res *api.Resource, byLabel labels.Selector, byField fields.Selector) ([]api.Object, error) {
-	limit := int64(0)
-	if k.flags.Lookup("chunk-size") != nil {
-		limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: it is one
-	}
-	var all []api.Object
-	for next := ""; ; {
-		resp, err := k.do(&api.Request{Verb: api.List, Resource: res, Namespace: k.scopeOf(res), LabelSelector: byLabel,
-			FieldSelector: byField, Limit: limit, Continue: next})
-		if err != nil {
-			return nil, k.enhance(err, res)
+// group is what one target stands for.
+type group struct {
+	resource *api.Resource
+	objects  []api.Object
+	table    *metav1.Table // the server's, with a row for each object; nil: it was not asked for
+}
+
+// find is fetch, and can ask the server for a table.
+func (k *kubectl) find(t target, table bool) (group, error) {
+	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, Table: table}
+	var err error
+	if t.name == "" {
+		if r.LabelSelector, r.FieldSelector, err = k.selectors(); err != nil {
+			return group{}, k.enhance(err, t.resource)
 		}
-		all = append(all, resp.Items...)
-		if next = resp.Continue; next == "" {
+		return k.listChunks(r)
+	}
+	if k.flags.Lookup("subresource") != nil {
+		r.Subresource = k.text("subresource")
+	}
+	resp, err := k.do(r)
+	if err != nil {
+		return group{}, err
+	}
+	return group{t.resource, []api.Object{resp.Object}, resp.Table}, nil
+}
+
+// list fetches the objects of a type that match selectors.
+func (k *kubectl) list(res *api.Resource, byLabel labels.Selector, byField fields.Selector) ([]api.Object, error) {
+	found, err := k.listChunks(&api.Request{Resource: res, LabelSelector: byLabel, FieldSelector: byField})
+	return found.objects, err
+}
+
+// listChunks lists in chunks, where the verb has --chunk-size (cli-runtime pkg/resource/helper.go FollowContinue).
+func (k *kubectl) listChunks(r *api.Request) (group, error) {
+	r.Verb, r.Namespace = api.List, k.scopeOf(r.Resource)
+	if k.flags.Lookup("chunk-size") != nil {
+		r.Limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: it is one
+	}
+	all := group{resource: r.Resource}
+	for {
+		chunk := *r
+		resp, err := k.do(&chunk)
+		if err != nil {
+			return group{}, k.enhance(err, r.Resource)
+		}
+		all.objects = append(all.objects, resp.Items...)
+		if all.table == nil {
+			all.table = resp.Table
+		} else {
+			all.table.Rows = append(all.table.Rows, resp.Table.Rows...)
+		}
+		if r.Continue = resp.Continue; r.Continue == "" {
 			return all, nil
 		}
 	}

@@ -1,17 +1,14 @@
 package kubectl
 
 import (
-	"net/url"
-	"strconv"
+	"errors"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
+	"ksim/sim/api/route"
 	"ksim/sim/userland/program"
 )
 
@@ -24,8 +21,8 @@ func (k *kubectl) raw(path string) error {
 			return usagef("%s is not modelled by ksim", absent)
 		}
 	}
-	r := k.requestOf(path)
-	if err := query(r, path); err != nil {
+	r, err := k.requestOf("GET", path)
+	if err != nil {
 		return err
 	}
 	resp, err := k.do(r)
@@ -44,13 +41,13 @@ func (k *kubectl) raw(path string) error {
 func Get(c *program.Call, path string) (*api.Request, func(*api.Response) string, error) {
 	k := &kubectl{Call: c}
 	k.served = k.installed()
-	r := k.requestOf(path)
+	r, err := k.requestOf("GET", path)
 	return r, func(resp *api.Response) string {
 		if resp.Release != nil {
 			k.served = resp.Release
 		}
 		return string(k.body(r, resp))
-	}, query(r, path)
+	}, err
 }
 
 // body is an answer as the server writes it.
@@ -80,65 +77,19 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 	}
 }
 
-// query takes what a path says after its question mark (apimachinery pkg/apis/meta/v1 ListOptions).
-func query(r *api.Request, path string) error {
-	_, text, _ := strings.Cut(path, "?")
-	values, err := url.ParseQuery(text)
-	if err != nil || r.Resource == nil {
-		return err
-	}
-	r.ResourceVersion, r.Continue = values.Get("resourceVersion"), values.Get("continue")
-	r.ResourceVersionMatch = metav1.ResourceVersionMatch(values.Get("resourceVersionMatch"))
-	if limit := values.Get("limit"); limit != "" {
-		if r.Limit, err = strconv.ParseInt(limit, 10, 64); err != nil {
-			return apierrors.NewBadRequest(err.Error())
-		}
-	}
-	if r.LabelSelector, err = labels.Parse(values.Get("labelSelector")); err != nil {
-		return apierrors.NewBadRequest(err.Error())
-	}
-	if r.FieldSelector, err = fields.ParseSelector(values.Get("fieldSelector")); err != nil {
-		return apierrors.NewBadRequest(err.Error())
-	}
-	return nil
-}
-
 // requestOf reads the path of a resource, as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments. A path
-// of no resource that there is asks for itself.
-func (k *kubectl) requestOf(path string) *api.Request {
-	plain, _, _ := strings.Cut(path, "?")
-	parts := strings.Split(strings.Trim(plain, "/"), "/")
-	r := &api.Request{Verb: api.Get, Path: path}
-	gv := schema.GroupVersion{}
+// of no built-in resource asks for itself.
+func (k *kubectl) requestOf(method, path string) (*api.Request, error) {
+	asked, err := route.Parse(method, "/"+strings.TrimPrefix(path, "/"))
+	if err != nil {
+		return nil, err
+	}
+	m := asked.Mapping(k.release(), nil)
 	switch {
-	case len(parts) > 2 && parts[0] == "api":
-		gv.Version, parts = parts[1], parts[2:]
-	case len(parts) > 3 && parts[0] == "apis":
-		gv.Group, gv.Version, parts = parts[1], parts[2], parts[3:]
-	default:
-		return r
+	case m == nil || m.Resource.GVK.Group != asked.Group:
+		return &api.Request{Verb: api.Get, Path: path}, nil
+	case asked.Verb == api.Watch:
+		return nil, errors.New("a watch by its URL is not modelled by ksim: use kubectl get --watch")
 	}
-	namespace := ""
-	if parts[0] == "namespaces" && len(parts) > 2 && parts[2] != "status" && parts[2] != "finalize" {
-		namespace, parts = parts[1], parts[2:]
-	}
-	res := k.release().ResourceFor(parts[0] + "." + gv.Group)
-	if gv.Group == "" {
-		res = k.release().ResourceFor(parts[0])
-	}
-	if res == nil || res.Plural != parts[0] || res.GVK.Group != gv.Group {
-		return r
-	}
-	r = &api.Request{Verb: api.List, Resource: res, Namespace: namespace}
-	if len(parts) > 1 {
-		r.Verb, r.Name = api.Get, parts[1]
-	}
-	if len(parts) > 2 {
-		r.Subresource = parts[2]
-	}
-	if r.Subresource == "proxy" {
-		_, rest, _ := strings.Cut(path, r.Name+"/proxy")
-		r.Path = "/" + strings.TrimPrefix(rest, "/")
-	}
-	return r
+	return asked.Request(k.release(), m.Resource)
 }

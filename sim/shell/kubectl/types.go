@@ -3,7 +3,6 @@ package kubectl
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -26,14 +25,6 @@ func (k *kubectl) release() *api.Release {
 		k.served = k.installed()
 	}
 	return k.served
-}
-
-// serverTime is what time it is for the server, which makes the tables (pkg/printers/internalversion, v1.36).
-func (k *kubectl) serverTime() time.Time {
-	if k.date.IsZero() {
-		return k.Env.Machine.Clock().Now()
-	}
-	return k.date.Add(k.proc.Now().Sub(k.dated))
 }
 
 // installed is the release that the cluster began with.
@@ -104,9 +95,6 @@ func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
 // resourceOf returns the resource that a user's word means.
 func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 	k.mapped = true
-	if isComponentStatuses(word) {
-		return componentStatuses, nil
-	}
 	if res := k.release().ResourceFor(word); res != nil {
 		return res, nil
 	}

@@ -10,7 +10,6 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/api/table"
 	"ksim/sim/shell/kubectl/output"
 )
 
@@ -20,11 +19,10 @@ import (
 // watcher prints objects as they change.
 type watcher struct {
 	*getter
-	resource *api.Resource
-	printer  output.Printer
-	out      *unread
-	tabs     *tabwriter.Writer           // keeps its widths
-	events   *sim.Queue[*api.WatchEvent] // nil: the watch has ended
+	printer output.Printer
+	out     *unread
+	tabs    *tabwriter.Writer           // keeps its widths
+	events  *sim.Queue[*api.WatchEvent] // nil: the watch has ended
 }
 
 // unread notes that what is written is not read any more.
@@ -61,7 +59,7 @@ func (g *getter) watch(asked []target) error {
 		return usagef("watch is only supported on individual resources and resource collections - more than 1 resource " +
 			"was found")
 	}
-	w := &watcher{getter: g, resource: t.resource, events: sim.NewQueue[*api.WatchEvent](g.proc.Kernel()),
+	w := &watcher{getter: g, events: sim.NewQueue[*api.WatchEvent](g.proc.Kernel()),
 		out: &unread{to: g.Stdout}}
 	w.tabs = output.Tabs(w.out)
 	if w.printer, err = g.watchPrinter(t.resource); err != nil {
@@ -75,7 +73,7 @@ func (g *getter) watch(asked []target) error {
 		return err
 	}
 	cancel := g.client.Watch(&api.Request{Verb: api.Watch, Resource: t.resource, Namespace: g.scopeOf(t.resource),
-		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from},
+		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from, Table: g.format.IsTable()},
 		func(e api.WatchEvent) { w.events.Put(&e) }, func(error) { w.events.Put(nil) })
 	defer cancel()
 	return w.follow(began)
@@ -90,44 +88,46 @@ func (g *getter) watchPrinter(res *api.Resource) (output.Printer, error) {
 
 // begin prints what is there and returns the revision to watch from.
 func (w *watcher) begin(t target) (from string, err error) {
-	var objects []api.Object
+	var found group
 	if t.name != "" {
-		if objects, err = w.fetch(t); err != nil {
+		if found, err = w.find(t, w.format.IsTable()); err != nil {
 			return "", err
 		}
-		from = objects[0].GetResourceVersion()
+		from = found.objects[0].GetResourceVersion()
 	} else {
 		byLabel, byField, _ := w.selectors() // they were right before
 		resp, err := w.do(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.scopeOf(t.resource),
-			LabelSelector: byLabel, FieldSelector: byField})
+			LabelSelector: byLabel, FieldSelector: byField, Table: w.format.IsTable()})
 		if err != nil {
 			return "", w.enhance(err, t.resource)
 		}
-		objects, from = resp.Items, resp.ResourceVersion
+		found, from = group{t.resource, resp.Items, resp.Table}, resp.ResourceVersion
 	}
 	if w.is("watch-only") {
 		return from, nil
 	}
 	if w.format.IsTable() && !w.is("output-watch-events") {
-		return from, w.print(api.Added, objects)
+		return from, w.print(&api.WatchEvent{Type: api.Added, Table: found.table})
 	}
-	for _, obj := range objects {
-		if err := w.print(api.Added, []api.Object{obj}); err != nil {
+	for i, obj := range found.objects {
+		e := &api.WatchEvent{Type: api.Added, Object: obj}
+		if t := found.table; t != nil {
+			e.Table = &metav1.Table{ColumnDefinitions: t.ColumnDefinitions, Rows: t.Rows[i : i+1]}
+		}
+		if err := w.print(e); err != nil {
 			return "", err
 		}
 	}
 	return from, nil
 }
 
-func (w *watcher) print(kind api.EventType, objects []api.Object) error {
-	var shown runtime.Object
-	if w.format.IsTable() {
-		shown = table.Make(w.resource, objects, w.serverTime(), w.release().Minor)
-	} else {
-		shown = w.content(objects[0])
+func (w *watcher) print(e *api.WatchEvent) error {
+	var shown runtime.Object = e.Table
+	if e.Table == nil {
+		shown = w.content(e.Object)
 	}
 	if w.is("output-watch-events") {
-		shown = &metav1.WatchEvent{Type: string(kind), Object: runtime.RawExtension{Object: shown}}
+		shown = &metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Object: shown}}
 	}
 	err := w.printer.PrintObj(shown, w.tabs)
 	w.tabs.Flush()
@@ -151,7 +151,7 @@ func (w *watcher) follow(began sim.Time) error {
 		}
 		switch event.Type {
 		case api.Added, api.Modified, api.Deleted:
-			if err := w.print(event.Type, []api.Object{event.Object}); err != nil {
+			if err := w.print(event); err != nil {
 				return err
 			}
 		case api.Error:

@@ -89,7 +89,10 @@ func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *me
 		if !t.shows(&columns[i]) {
 			continue
 		}
-		text := fmt.Sprint(cell)
+		text := ""
+		if cell != nil {
+			text = fmt.Sprint(cell)
+		}
 		if i == named && t.WithKind {
 			text = strings.ToLower(t.Kind.String()) + "/" + text
 		}
