@@ -56,7 +56,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	c := &Cluster{t: t, typed: make(chan func() bool, 1)}
 	if err := cli.Checked(func() {
 		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
-		c.session = driver.Open(driver.Live(cmp.Or(o.Scenario, "sandbox")))
+		in := driver.Live(cmp.Or(o.Scenario, "sandbox"))
+		in.Moment.Script, in.Moment.Judged = true, true
+		c.session = driver.Open(in)
 		c.server = cli.Got(serve.Listen(c.session, ""))
 	}); err != nil {
 		t.Fatal(err)

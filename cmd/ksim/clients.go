@@ -34,7 +34,7 @@ type clientOptions struct {
 func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
 	in := o.Live(word)
 	o.Save.Check([]cli.Input{in})
-	in.Moment.Script = true
+	in.Moment.Script, in.Moment.Judged = true, s.Command.Name() == "test"
 	f := o.Open(in)
 	server, err := serve.Listen(f, folder)
 	cli.Refuse(err != nil, "%v", err)
@@ -48,7 +48,7 @@ func (o *clientOptions) save(s *cli.Streams, f *session.Session) {
 	if o.Save.Path != "" {
 		err := f.SaveOver(o.Save.Path)
 		cli.Refuse(err != nil, "--save: %v", err)
-		s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
+		s.Note("saved with the digest %s; to replay it: %s", f.Digest(), f.Replay(o.Save.Path))
 	}
 }
 
@@ -61,7 +61,7 @@ func (o *playOptions) listen(s *cli.Streams, word string) {
 	cli.Refuse(err != nil, "%v", err)
 	defer server.Close()
 	server.Patient = true
-	onScreen(s, f, &cockpit.Reader{Clients: &cockpit.Clients{Serve: server.Run, Lines: server.Folder.Lines()}})
+	onScreen(s, f, &cockpit.Reader{Clients: &cockpit.Clients{Serve: server.Run, Lines: server.Folder.ShortLines()}})
 }
 
 type serveOptions struct {
@@ -81,7 +81,7 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
 
-	s.Note("%s\nThe cluster is ready. In another terminal, type:\n", story.Describe(f.Scenario.Spec))
+	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.Describe(f.Scenario.Spec))
 	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
 	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())

@@ -40,7 +40,7 @@ func Recording(messages []*Message) string {
 		}
 		_ = out.Encode(l) // it has only strings and numbers
 	}
-	return text.String()
+	return strings.ReplaceAll(text.String(), "$", `\u0024`) // in a scenario, ${name} would be a parameter
 }
 
 // unprintable reports whether a character would make a recording hard to read, or is not allowed in YAML.

@@ -77,7 +77,6 @@ func (o *Driver) Live(word string) Input {
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
 		in = o.Load(word)[0]
 	}
-	in.Moment.Judged = true
 	return in
 }
 

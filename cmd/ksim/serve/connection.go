@@ -74,6 +74,7 @@ func (c *connection) Read(data []byte) (int, error) {
 
 // Close closes the real connection and the simulated one.
 func (c *connection) Close() error {
+	err := c.Conn.Close() // first, so that the client hears nothing of single calls
 	c.lock.Lock()
 	was := c.closed
 	c.closed = true
@@ -90,7 +91,7 @@ func (c *connection) Close() error {
 	delete(s.connections, c.number)
 	s.lock.Unlock()
 	s.send(c, &outside.Message{Does: outside.Close})
-	return c.Conn.Close()
+	return err
 }
 
 // reset ends the connection so that the client reads "connection reset by peer".

@@ -113,7 +113,7 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 		path string
 		text []byte
 	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.authority}, {etcd("client.crt"), k.client},
-		{etcd("client.key"), k.clientKey}}
+		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(export(f.Etcdctl) + "\n")}}
 	for _, file := range files {
 		if _, err := os.Lstat(file.path); err == nil && !ours(f.Kubeconfig) {
 			return nil, fmt.Errorf("%s exists and is not from ksim; name another folder", file.path)
@@ -136,16 +136,20 @@ func (f *Folder) ForTests() []string {
 }
 
 // Lines returns the two lines that point a shell at the cluster: one for kubectl, one for etcdctl.
-func (f *Folder) Lines() (lines []string) {
-	for _, variables := range [][]string{f.Kubectl, f.Etcdctl} {
-		line := "export"
-		for _, v := range variables {
-			name, value, _ := strings.Cut(v, "=")
-			line += " " + name + "=" + printable.Quoted(value)
-		}
-		lines = append(lines, line)
+func (f *Folder) Lines() []string { return []string{export(f.Kubectl), export(f.Etcdctl)} }
+
+// ShortLines is Lines for a screen, where a long line would be broken.
+func (f *Folder) ShortLines() []string {
+	return []string{export(f.Kubectl), "source " + printable.Quoted(filepath.Join(f.Path, "etcd", "env"))}
+}
+
+func export(variables []string) string {
+	line := "export"
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		line += " " + name + "=" + printable.Quoted(value)
 	}
-	return lines
+	return line
 }
 
 // remove removes a temporary folder.

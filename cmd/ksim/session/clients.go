@@ -95,3 +95,6 @@ func (s *Session) Forecast() *story.Run {
 	}
 	return nil
 }
+
+// Digest returns the digest of the run so far. A saved session has the same when it is replayed.
+func (r *Run) Digest() string { return r.run.Kernel.Trace().Digest() }

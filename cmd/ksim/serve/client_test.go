@@ -1,0 +1,105 @@
+package serve_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/yaml"
+)
+
+// client is the least that speaks to an API server: HTTP with the certificates of a kubeconfig.
+type client struct {
+	url       string
+	transport *http.Transport
+}
+
+// dial returns a client for a context of a kubeconfig. It has one connection, which it makes when it needs it.
+func dial(t *testing.T, kubeconfig, name string) *client {
+	t.Helper()
+	var config struct {
+		Clusters []struct {
+			Name    string
+			Cluster struct {
+				Server    string
+				Authority []byte `json:"certificate-authority-data"`
+			}
+		}
+		Users []struct {
+			User struct {
+				Certificate []byte `json:"client-certificate-data"`
+				Key         []byte `json:"client-key-data"`
+			}
+		}
+	}
+	text, err := os.ReadFile(kubeconfig)
+	require.NoError(t, err)
+	require.NoError(t, yaml.Unmarshal(text, &config))
+	own, err := tls.X509KeyPair(config.Users[0].User.Certificate, config.Users[0].User.Key)
+	require.NoError(t, err)
+	for _, c := range config.Clusters {
+		if trusted := x509.NewCertPool(); c.Name == name && trusted.AppendCertsFromPEM(c.Cluster.Authority) {
+			transport := &http.Transport{ForceAttemptHTTP2: true,
+				TLSClientConfig: &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}}
+			t.Cleanup(transport.CloseIdleConnections)
+			return &client{c.Cluster.Server, transport}
+		}
+	}
+	require.FailNow(t, "no such cluster in the kubeconfig", name)
+	return nil
+}
+
+// open sends a request, and returns the body of the answer if its status is a success.
+func (c *client) open(ctx context.Context, method, path, body string) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, method, c.url+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("User-Agent", "tester/1")
+	request.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	answer, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	if answer.StatusCode >= 300 {
+		defer answer.Body.Close()
+		text, _ := io.ReadAll(answer.Body) // the status says enough
+		return nil, fmt.Errorf("%s: %s", answer.Status, text)
+	}
+	return answer.Body, nil
+}
+
+// do sends a request, and reads the whole answer.
+func (c *client) do(ctx context.Context, method, path, body string) (string, error) {
+	answer, err := c.open(ctx, method, path, body)
+	if err != nil {
+		return "", err
+	}
+	defer answer.Close()
+	text, err := io.ReadAll(answer)
+	return string(text), err
+}
+
+// must is do for a request that has to succeed.
+func (c *client) must(t *testing.T, method, path, body string) string {
+	t.Helper()
+	text, err := c.do(t.Context(), method, path, body)
+	require.NoError(t, err)
+	return text
+}
+
+const configMaps = "/api/v1/namespaces/default/configmaps"
+
+func configMap(name, value string) string {
+	return fmt.Sprintf(`{"metadata": {"name": %q}, "data": {"value": %q}}`, name, value)
+}
