@@ -2,6 +2,7 @@ package api
 
 import (
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	certificatesv1 "k8s.io/api/certificates/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	resourcev1 "k8s.io/api/resource/v1"
@@ -87,6 +88,9 @@ func CustomResource(d *crd.Definition, v *crd.Version) *Resource {
 	if s := v.Subresources; s != nil && s.Status != nil {
 		r.Sub = []string{"status"}
 	}
+	if s := v.Subresources; s != nil && s.Scale != nil {
+		r.Sub = append(r.Sub, "scale")
+	}
 	custom := untyped(d.Spec.Group+"/"+v.Name, n.Kind, r)
 	custom.Singular = n.Singular
 	return custom
@@ -129,9 +133,33 @@ func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource s
 	if schema == nil {
 		return nil
 	}
-	schema.OpenAPIV3Schema.Fill(u.Object)
-	schema.OpenAPIV3Schema.Prune(u.Object, true, "")
+	r.Conform(u)
 	return schema.OpenAPIV3Schema.Validate(u.Object, nil)
+}
+
+// Conform gives a custom resource the defaults of its schema, and takes off the fields that the schema does not have.
+// It returns their paths. Other objects stay as they are.
+func (r *Resource) Conform(obj Object) (unknown []string) {
+	u, ok := obj.(*unstructured.Unstructured)
+	if !ok || r.Version == nil || r.Version.Schema == nil {
+		return nil
+	}
+	r.Version.Schema.OpenAPIV3Schema.Fill(u.Object)
+	return r.Version.Schema.OpenAPIV3Schema.Prune(u.Object, true, "")
+}
+
+// Scales describes the subresource scale, which is not stored.
+func Scales() *Resource {
+	return &Resource{GVK: autoscalingv1.SchemeGroupVersion.WithKind("Scale"), Plural: "scales", Namespaced: true,
+		New: func() Object { return &autoscalingv1.Scale{} }}
+}
+
+// ReplicasPath returns the field that the subresource scale sets.
+func (r *Resource) ReplicasPath() []string {
+	if r.Definition != nil {
+		return r.Version.Subresources.Scale.SpecReplicasPath.Fields()
+	}
+	return []string{"spec", "replicas"}
 }
 
 // sameContent reports whether two objects differ at most in what does not count as a change of the specification.

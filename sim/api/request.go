@@ -92,6 +92,7 @@ type Request struct {
 	DryRun             bool
 	FieldManager       string
 	Force              bool   // of an apply patch: take fields from their owners
+	Managed            bool   // the client sees managedFields: answers have them, and what it writes is tracked
 	FieldValidation    string // Warn: say of a patch which fields are unknown; "": nobody wants to know
 
 	User      string         // the authenticated user: system:node:worker-1, kubernetes-admin

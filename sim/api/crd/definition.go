@@ -72,9 +72,22 @@ type Validation struct {
 
 // Subresources are what an object has besides itself.
 type Subresources struct {
-	Status *struct{}       `json:"status"`
-	Scale  json.RawMessage `json:"scale"`
+	Status *struct{} `json:"status"`
+	Scale  *Scale    `json:"scale"`
 }
+
+// Scale says where the fields of the subresource scale are in an object.
+type Scale struct {
+	SpecReplicasPath   Path `json:"specReplicasPath"`
+	StatusReplicasPath Path `json:"statusReplicasPath"`
+	LabelSelectorPath  Path `json:"labelSelectorPath"`
+}
+
+// Path names a field, as .spec.replicas does.
+type Path string
+
+// Fields returns the names in a path.
+func (p Path) Fields() []string { return strings.Split(strings.TrimPrefix(string(p), "."), ".") }
 
 // Column is a column of kubectl get.
 type Column struct {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
@@ -163,10 +164,11 @@ func (s *Schema) Prune(value any, root bool, path string) []string {
 	switch value := value.(type) {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(value)) {
+			here := strings.TrimPrefix(path+"."+name, ".")
 			if (root || s.EmbeddedResource) && ofEveryObject(name) {
+				gone = append(gone, pruneMetadata(value[name], here)...)
 				continue
 			}
-			here := strings.TrimPrefix(path+"."+name, ".")
 			schema, known := s.below(name)
 			if !known {
 				delete(value, name)
@@ -178,6 +180,18 @@ func (s *Schema) Prune(value any, root bool, path string) []string {
 	case []any:
 		for i, item := range value {
 			gone = append(gone, s.Items.Prune(item, false, fmt.Sprintf("%s[%d]", path, i))...)
+		}
+	}
+	return gone
+}
+
+// pruneMetadata takes off the fields that ObjectMeta does not have, and returns their paths.
+func pruneMetadata(value any, path string) (gone []string) {
+	metadata, _ := value.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(metadata)) {
+		if _, known := (metav1.ObjectMeta{}).SwaggerDoc()[name]; !known {
+			delete(metadata, name)
+			gone = append(gone, path+"."+name)
 		}
 	}
 	return gone

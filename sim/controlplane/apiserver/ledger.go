@@ -16,6 +16,7 @@ type family struct {
 	kernel  *sim.Kernel
 	codec   *api.Codec
 	managed *managed.Sizes
+	owners  *managed.Owners // stands for a part of what is stored
 	recents recents
 	intents map[string]*intent // by key: writes sent to etcd and not yet known to have happened, in order
 	connect func(*Server) etcdClient
@@ -38,7 +39,7 @@ type intent struct {
 
 // newFamily makes what the API servers of a simulation share.
 func newFamily(k *sim.Kernel) *family {
-	return &family{kernel: k, codec: api.CodecOf(k), managed: managed.NewSizes(),
+	return &family{kernel: k, codec: api.CodecOf(k), managed: managed.NewSizes(), owners: managed.NewOwners(),
 		intents: map[string]*intent{}, connect: connectEtcd,
 		refused: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}}
 }

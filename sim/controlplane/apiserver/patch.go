@@ -2,79 +2,29 @@ package apiserver
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/mergepatch"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
 )
 
-// Models PATCH (apiserver pkg/endpoints/handlers/patch.go, v0.36): JSON patch, merge patch, strategic merge patch.
-// Leaves out: warnings for unknown fields of the first two.
-
-// patched returns what the request's patch makes of an object, which is not changed.
-func (q *request) patched(existing api.Object) (api.Object, error) {
-	if len(q.Patch) > maxRequestBytes {
-		return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxRequestBytes))
-	}
-	var next api.Object
-	var err error
-	switch q.PatchType {
-	case types.StrategicMergePatchType:
-		next, err = q.strategic(existing)
-	case types.ApplyYAMLPatchType:
-		next, err = q.serverSideApplied(existing)
-	case types.MergePatchType, types.JSONPatchType:
-		next, err = q.jsonPatched(existing)
-	default:
-		return nil, apierrors.NewGenericServerResponse(415, "patch", q.Resource.GroupResource(), q.Name, "", 0, true)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if next.GetName() != existing.GetName() || next.GetNamespace() != existing.GetNamespace() {
-		return nil, apierrors.NewBadRequest("the name of the object (" + next.GetName() +
-			") does not match the name on the URL (" + q.Name + ")")
-	}
-	return next, nil
-}
-
-func (q *request) strategic(existing api.Object) (api.Object, error) {
-	if _, ok := existing.(*unstructured.Unstructured); ok {
-		return nil, apierrors.NewGenericServerResponse(415, "patch", q.Resource.GroupResource(), q.Name, "", 0, true)
-	}
-	original, err := runtime.DefaultUnstructuredConverter.ToUnstructured(existing)
-	if err != nil {
-		return nil, apierrors.NewInternalError(err)
-	}
-	patch := map[string]any{}
-	if err := utiljson.Unmarshal(q.Patch, &patch); err != nil { // numbers as the object has them: they may be keys
-		return nil, apierrors.NewBadRequest(err.Error())
-	}
-	next := q.Resource.New()
-	merged, err := strategicpatch.StrategicMergeMapPatch(original, patch, next)
-	if err != nil {
-		return nil, apierrors.NewBadRequest(err.Error())
-	}
-	err = runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(merged, next, q.FieldValidation != "")
-	if strict, unknown := runtime.AsStrictDecodingError(err); unknown {
-		for _, problem := range strict.Errors() {
-			q.warnings = append(q.warnings, problem.Error())
-		}
-	} else if err != nil {
-		return nil, invalidPatch(fmt.Sprintf("%+v", patch), err)
-	}
-	return next, nil
-}
+// Models PATCH (apiserver pkg/endpoints/handlers/patch.go, v0.36): JSON patch, merge patch, strategic merge patch, and
+// what they say of unknown fields. Leaves out: CBOR, unknown fields of definitions and APIServices.
 
 // Limits of JSON patches: MaxRequestBodyBytes and JSONPatchMaxCopyBytes in k8s.io/apiserver/pkg/server/config.go, and
 // maxJSONPatchOperations in pkg/endpoints/handlers/patch.go, v0.36.
@@ -87,51 +37,241 @@ const (
 // The library has the limit for all patches of a process, as the API server sets it.
 func init() { jsonpatch.AccumulatedCopySizeLimit = maxPatchCopyBytes }
 
-func (q *request) jsonPatched(existing api.Object) (api.Object, error) {
-	document, err := json.Marshal(existing)
-	if err != nil {
-		return nil, apierrors.NewInternalError(err)
+// checkPatch refuses a patch for its type, its size or its options.
+func (q *request) checkPatch() error {
+	accepted := append(make([]string, 0, 4), string(types.JSONPatchType), string(types.MergePatchType))
+	if q.Resource.Definition == nil {
+		accepted = append(accepted, string(types.StrategicMergePatchType))
 	}
-	if q.PatchType == types.MergePatchType {
-		if !json.Valid(q.Patch) {
-			return nil, apierrors.NewBadRequest("error decoding patch: " + syntaxError(q.Patch))
-		}
-		if document, err = jsonpatch.MergePatch(document, q.Patch); err != nil {
-			return nil, apierrors.NewBadRequest(err.Error())
-		}
-	} else {
-		patch, err := jsonpatch.DecodePatch(q.Patch)
-		if err != nil {
-			return nil, apierrors.NewBadRequest(err.Error())
-		}
-		if len(patch) > maxPatchOperations {
-			return nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
-				"The allowed maximum operations in a JSON patch is %d, got %d", maxPatchOperations, len(patch)))
-		}
-		if document, err = patch.Apply(document); err != nil {
-			return nil, apierrors.NewGenericServerResponse(422, "", schema.GroupResource{}, "", err.Error(), 0, false)
-		}
+	if q.server.release.Minor >= applySince {
+		accepted = append(accepted, string(types.ApplyYAMLPatchType))
 	}
-	if _, ok := existing.(*unstructured.Unstructured); ok {
-		next := &unstructured.Unstructured{}
-		if err := next.UnmarshalJSON(document); err != nil {
-			return nil, invalidPatch(string(document), err)
-		}
-		return next, nil
+	if !slices.Contains(accepted, string(q.PatchType)) {
+		return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 415,
+			Reason: metav1.StatusReasonUnsupportedMediaType, Message: "the body of the request was in an unknown format - " +
+				"accepted media types include: " + strings.Join(accepted, ", ")}}
 	}
-	next := q.Resource.New()
-	if err := json.Unmarshal(document, next); err != nil {
-		return nil, invalidPatch(string(document), err)
+	if len(q.Patch) > maxRequestBytes {
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxRequestBytes))
 	}
-	return next, nil
+	if q.FieldManager == "" && !q.Force && !q.applies() {
+		return nil
+	}
+	options := &metav1.PatchOptions{FieldManager: q.FieldManager}
+	if q.Force {
+		options.Force = &q.Force
+	}
+	if errs := metavalidation.ValidatePatchOptions(options, q.PatchType); len(errs) > 0 {
+		return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: "PatchOptions"}, "", errs)
+	}
+	return nil
 }
 
-func syntaxError(text []byte) string {
-	var v any
-	if err := json.Unmarshal(text, &v); err != nil {
-		return err.Error()
+// patched returns what a patch other than an apply makes of an object or its scale, which is not changed.
+func (q *request) patched(existing api.Object) (next api.Object, err error) {
+	if next = q.Resource.New(); q.Subresource == "scale" {
+		next = api.Scales().New()
 	}
-	return ""
+	if q.PatchType == types.StrategicMergePatchType {
+		err = q.strategic(existing, next)
+	} else {
+		err = q.jsonPatched(existing, next)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return next, q.checkName(next)
+}
+
+// checkName refuses a patched object that is not the one of the URL.
+func (q *request) checkName(obj api.Object) error {
+	if own := obj.GetNamespace(); own != "" && own != q.Namespace && q.Resource.Namespaced {
+		return apierrors.NewBadRequest(
+			"the namespace of the provided object does not match the namespace sent on the request")
+	}
+	obj.SetNamespace(q.Namespace)
+	switch obj.GetName() {
+	case q.Name:
+		return nil
+	case "":
+		return apierrors.NewBadRequest(fmt.Sprintf(
+			"the name of the object (%s based on URL) was undeterminable: name must be provided", q.Name))
+	}
+	return apierrors.NewBadRequest(fmt.Sprintf("the name of the object (%s) does not match the name on the URL (%s)",
+		obj.GetName(), q.Name))
+}
+
+func (q *request) strategic(existing, next api.Object) error {
+	u, untyped := next.(*unstructured.Unstructured)
+	var lookup strategicpatch.LookupPatchMeta = onlyMetadata{top: true}
+	if untyped {
+		existing = api.Copy(existing) // the patch changes its maps
+	} else {
+		lookup, _ = strategicpatch.NewPatchMetaFromStruct(next) // cannot fail: it is a struct
+	}
+	original, err := runtime.DefaultUnstructuredConverter.ToUnstructured(existing)
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	patch := map[string]any{}
+	odd, err := q.decodeJSON(q.Patch, &patch)
+	if err != nil {
+		return apierrors.NewBadRequest(err.Error())
+	}
+	merged, err := strategicpatch.StrategicMergeMapPatchUsingLookupPatchMeta(original, patch, lookup)
+	switch err {
+	case nil:
+	case mergepatch.ErrBadJSONDoc, mergepatch.ErrBadPatchFormatForPrimitiveList, mergepatch.ErrBadPatchFormatForRetainKeys,
+		mergepatch.ErrBadPatchFormatForSetElementOrderList, mergepatch.ErrUnsupportedStrategicMergePatchFormat:
+		return apierrors.NewBadRequest(err.Error())
+	case mergepatch.ErrNoListOfLists, mergepatch.ErrPatchContentNotMatchRetainKeys:
+		return unprocessable(err)
+	default:
+		return asStatus(err)
+	}
+	if untyped {
+		u.Object = merged
+	} else {
+		err = runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(merged, next, q.validatesFields())
+	}
+	if strict, unknown := runtime.AsStrictDecodingError(err); unknown {
+		odd, err = append(odd, strict.Errors()...), nil
+	}
+	if err = q.judgeFields(odd, err); err != nil {
+		return invalidPatch(fmt.Sprintf("%+v", patch), err)
+	}
+	return nil
+}
+
+// onlyMetadata describes the built-in kinds that have no Go type here. Only the lists of their metadata are merged.
+type onlyMetadata struct{ top bool }
+
+func (m onlyMetadata) LookupPatchMetadataForStruct(key string) (strategicpatch.LookupPatchMeta,
+	strategicpatch.PatchMeta, error) {
+	if m.top && key == "metadata" {
+		lookup, err := strategicpatch.NewPatchMetaFromStruct(metav1.ObjectMeta{})
+		return lookup, strategicpatch.PatchMeta{}, err
+	}
+	return onlyMetadata{}, strategicpatch.PatchMeta{}, nil
+}
+
+func (onlyMetadata) LookupPatchMetadataForSlice(string) (strategicpatch.LookupPatchMeta, strategicpatch.PatchMeta,
+	error) {
+	return onlyMetadata{}, strategicpatch.PatchMeta{}, nil
+}
+
+func (onlyMetadata) Name() string { return "object" }
+
+func (q *request) jsonPatched(existing, next api.Object) error {
+	document, err := json.Marshal(existing)
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	var odd, unknown []error
+	if q.PatchType == types.MergePatchType {
+		document, odd, err = q.mergePatched(document)
+	} else {
+		document, odd, err = q.operatedOn(document)
+	}
+	if err != nil {
+		return err
+	}
+	if unknown, err = q.decodeJSON(document, next); err == nil && q.validatesFields() {
+		for _, path := range q.Resource.Conform(next) {
+			unknown = append(unknown, fmt.Errorf("unknown field %q", path))
+		}
+	}
+	is, was := next.GetObjectKind().GroupVersionKind(), existing.GetObjectKind().GroupVersionKind()
+	if err == nil && is.Kind != "" && is.Version != "" && is != was && is != q.Resource.GVK {
+		err = fmt.Errorf("no kind %q is registered for version %q", is.Kind, is.GroupVersion())
+	}
+	if err = q.judgeFields(append(odd, unknown...), err); err != nil {
+		return invalidPatch(string(document), err)
+	}
+	return nil
+}
+
+// mergePatched applies a merge patch. odd are the fields that it has twice.
+func (q *request) mergePatched(document []byte) (patched []byte, odd []error, err error) {
+	if q.validatesFields() {
+		if odd, err = q.decodeJSON(q.Patch, &map[string]any{}); err != nil {
+			return nil, nil, apierrors.NewBadRequest("error decoding patch: " + err.Error())
+		}
+	}
+	if patched, err = jsonpatch.MergePatch(document, q.Patch); err != nil {
+		return nil, nil, apierrors.NewBadRequest(err.Error())
+	}
+	return patched, odd, nil
+}
+
+// jsonPatchOp is an operation of a JSON patch. Messages have the name of this type.
+type jsonPatchOp struct {
+	Op    string `json:"op"`
+	Path  string `json:"path"`
+	From  string `json:"from"`
+	Value any    `json:"value"`
+}
+
+// operatedOn applies a JSON patch. odd are the fields of its operations that are unknown or come twice.
+func (q *request) operatedOn(document []byte) (patched []byte, odd []error, err error) {
+	if q.validatesFields() {
+		if odd, err = q.decodeJSON(q.Patch, &[]jsonPatchOp{}); err != nil {
+			return nil, nil, apierrors.NewBadRequest("error decoding patch: " +
+				strings.ReplaceAll(err.Error(), "apiserver.jsonPatchOp", "handlers.jsonPatchOp"))
+		}
+		for i := range odd {
+			odd[i] = errors.New("json patch " + odd[i].Error())
+		}
+	}
+	patch, err := jsonpatch.DecodePatch(q.Patch)
+	if err != nil {
+		return nil, nil, apierrors.NewBadRequest(err.Error())
+	}
+	if len(patch) > maxPatchOperations {
+		return nil, nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
+			"The allowed maximum operations in a JSON patch is %d, got %d", maxPatchOperations, len(patch)))
+	}
+	if patched, err = patch.Apply(document); err != nil {
+		return nil, nil, unprocessable(err)
+	}
+	return patched, odd, nil
+}
+
+func (q *request) validatesFields() bool {
+	return q.FieldValidation == metav1.FieldValidationWarn || q.FieldValidation == metav1.FieldValidationStrict
+}
+
+// decodeJSON also returns the fields that are unknown or come twice, if the client wants to know.
+func (q *request) decodeJSON(text []byte, into any) (odd []error, err error) {
+	if q.validatesFields() {
+		return kjson.UnmarshalStrict(text, into)
+	}
+	return nil, kjson.UnmarshalCaseSensitivePreserveInts(text, into)
+}
+
+// judgeFields returns why a patched object is refused: it could not be decoded, or has odd fields and the client is
+// strict. Other clients are warned of these.
+func (q *request) judgeFields(odd []error, decoding error) error {
+	switch {
+	case decoding != nil || len(odd) == 0:
+		return decoding
+	case q.FieldValidation == metav1.FieldValidationStrict:
+		return runtime.NewStrictDecodingError(odd)
+	}
+	q.warnOfFields(odd...)
+	return nil
+}
+
+func (q *request) warnOfFields(odd ...error) {
+	for _, problem := range odd {
+		if !slices.Contains(q.warnings, problem.Error()) { // a patch may be tried twice
+			q.warnings = append(q.warnings, problem.Error())
+		}
+	}
+}
+
+func unprocessable(err error) error {
+	return apierrors.NewGenericServerResponse(422, "", schema.GroupResource{}, "", err.Error(), 0, false)
 }
 
 func invalidPatch(patch string, err error) error {

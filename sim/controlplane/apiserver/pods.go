@@ -9,8 +9,11 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -83,11 +86,14 @@ func setPodCondition(pod *corev1.Pod, c corev1.PodCondition, now metav1.Time) {
 }
 
 // scaleOf is the scale subresource of a workload (pkg/registry/apps/*/storage/storage.go ScaleREST).
-func scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
+func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	scale := &autoscalingv1.Scale{
 		TypeMeta: metav1.TypeMeta{APIVersion: "autoscaling/v1", Kind: "Scale"},
 		ObjectMeta: metav1.ObjectMeta{Name: obj.GetName(), Namespace: obj.GetNamespace(), UID: obj.GetUID(),
 			ResourceVersion: obj.GetResourceVersion(), CreationTimestamp: obj.GetCreationTimestamp()},
+	}
+	if u, custom := obj.(*unstructured.Unstructured); custom {
+		return scale, q.customScale(u, scale)
 	}
 	wanted, is, selector := scaleParts(obj)
 	if wanted == nil {
@@ -107,6 +113,23 @@ func scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	return scale, nil
 }
 
+// customScale fills in the scale of a custom resource (apiextensions-apiserver pkg/registry/customresource/etcd.go).
+// Only a write may meet an object without replicas.
+func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1.Scale) error {
+	paths := q.Resource.Version.Subresources.Scale
+	wanted, found, err := unstructured.NestedInt64(u.Object, paths.SpecReplicasPath.Fields()...)
+	if err != nil {
+		return asStatus(err)
+	}
+	if !found && !q.mutating {
+		return apierrors.NewInternalError(fmt.Errorf("the spec replicas field %q does not exist", paths.SpecReplicasPath))
+	}
+	is, _, _ := unstructured.NestedInt64(u.Object, paths.StatusReplicasPath.Fields()...) // 0 before the first status
+	scale.Spec.Replicas, scale.Status.Replicas = int32(wanted), int32(is)
+	scale.Status.Selector, _, _ = unstructured.NestedString(u.Object, paths.LabelSelectorPath.Fields()...) // optional
+	return nil
+}
+
 func scaleParts(obj api.Object) (wanted **int32, is int32, selector *metav1.LabelSelector) {
 	switch o := obj.(type) {
 	case *appsv1.Deployment:
@@ -123,46 +146,42 @@ func scaleParts(obj api.Object) (wanted **int32, is int32, selector *metav1.Labe
 
 // updateScale sets the number of replicas by way of the scale subresource.
 func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
-	var answer *autoscalingv1.Scale
+	if _, ok := q.Object.(*autoscalingv1.Scale); !ok && q.Verb == api.Update {
+		return nil, apierrors.NewBadRequest(fmt.Sprintf("expected input object type to be Scale, but %T", q.Object))
+	}
+	var o *ownership
 	stored, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
-		scale, err := scaleOf(existing)
+		scale, err := q.scaleOf(existing)
 		if err != nil {
 			return change{}, err
 		}
-		if q.Verb == api.Patch {
-			of := *q
-			r := *q.Request
-			of.Request, r.Resource = &r, scaleResource()
-			patched, err := of.patched(scale)
-			if err != nil {
-				return change{}, err
-			}
-			scale = patched.(*autoscalingv1.Scale)
-		} else if body, ok := q.Object.(*autoscalingv1.Scale); ok {
-			scale = body
-		} else {
-			return change{}, apierrors.NewBadRequest(fmt.Sprintf("expected input object type to be Scale, but %T", q.Object))
+		o = q.ownershipOf(existing)
+		wanted, err := q.wantedBy(o, existing, scale)
+		if err != nil {
+			return change{}, err
 		}
-		if v := scale.ResourceVersion; v != "" && v != existing.GetResourceVersion() {
+		if v := wanted.GetResourceVersion(); v != "" && v != existing.GetResourceVersion() {
 			return change{}, q.conflict(optimisticLock)
 		}
-		next := existing.DeepCopyObject().(api.Object)
-		wanted, _, _ := scaleParts(next)
-		replicas := scale.Spec.Replicas
-		*wanted = &replicas
-		return change{object: next}, api.BeforeUpdate(q.Resource, next, existing, "")
+		next, replicas := existing.DeepCopyObject().(api.Object), wanted.(*autoscalingv1.Scale).Spec.Replicas
+		if replicas < 0 {
+			return change{}, api.Invalid(api.Scales(), q.Name,
+				validation.ValidateNonnegativeField(int64(replicas), field.NewPath("spec", "replicas")))
+		}
+		if u, custom := next.(*unstructured.Unstructured); !custom {
+			place, _, _ := scaleParts(next)
+			*place = &replicas
+		} else if err := unstructured.SetNestedField(u.Object, int64(replicas), q.Resource.ReplicasPath()...); err != nil {
+			return change{}, asStatus(err)
+		}
+		err = api.BeforeUpdate(q.Resource, next, existing, "")
+		o.settle(next)
+		return change{object: next}, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if answer, err = scaleOf(stored); err != nil {
-		return nil, err
-	}
-	return &api.Response{Object: answer, Status: 200}, nil
-}
-
-// scaleResource is what a patch needs to know of Scale, which is not stored.
-func scaleResource() *api.Resource {
-	return &api.Resource{GVK: autoscalingv1.SchemeGroupVersion.WithKind("Scale"), Plural: "scales", Namespaced: true,
-		New: func() api.Object { return &autoscalingv1.Scale{} }}
+	q.remember(o, stored)
+	answer, err := q.scaleOf(stored)
+	return &api.Response{Object: answer, Status: 200}, err
 }

@@ -30,7 +30,7 @@ func (q *request) get(p *sim.Proc) (*api.Response, error) {
 		return nil, err
 	}
 	if q.Subresource == "scale" {
-		scale, err := scaleOf(obj)
+		scale, err := q.scaleOf(obj)
 		return &api.Response{Object: scale, Status: 200}, err
 	}
 	return &api.Response{Object: obj, Status: 200}, nil

@@ -18,7 +18,7 @@ import (
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
-// of create and update around the storage. Leaves out: managedFields and server-side apply, creation by update.
+// of create and update around the storage. Leaves out: creation by update.
 
 // optimisticLock is what a writer is told whose object is out of date (registry/store.go OptimisticLockErrorMsg).
 const optimisticLock = "the object has been modified; please apply your changes to the latest version and try again"
@@ -27,7 +27,15 @@ const optimisticLock = "the object has been modified; please apply your changes 
 const generateTries = 8
 
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
-	obj, generate := q.Object, q.Object.GetGenerateName()
+	o := q.ownershipOf(nil)
+	if o == nil {
+		return q.createAs(p, nil, q.Object)
+	}
+	return q.createAs(p, o, q.own(o, q.Object))
+}
+
+func (q *request) createAs(p *sim.Proc, o *ownership, obj api.Object) (*api.Response, error) {
+	generate := obj.GetGenerateName()
 	if q.Resource.Namespaced && obj.GetNamespace() != "" && obj.GetNamespace() != q.Namespace {
 		return nil, apierrors.NewBadRequest(
 			"the namespace of the provided object does not match the namespace sent on the request")
@@ -45,6 +53,7 @@ func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
 		if err != nil {
 			return nil, err
 		}
+		q.remember(o, stored)
 		if warning := q.unattended(stored); warning != "" {
 			q.warnings = append(q.warnings, warning)
 		}
@@ -126,18 +135,21 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 		version = q.Object.GetResourceVersion()
 	}
 	generation := int64(0)
+	var o *ownership
 	stored, err := q.update(p, reason, func(existing api.Object) (change, error) {
 		generation = existing.GetGeneration()
 		if q.Object != nil {
 			q.Object.SetResourceVersion(version) // as it came: the try before may have set it
 		}
-		next, err := q.wanted(existing)
+		o = q.ownershipOf(existing)
+		next, err := q.wantedBy(o, existing, nil)
 		if err != nil {
 			return change{}, err
 		}
 		if err := q.prepareUpdate(p, next, existing); err != nil {
 			return change{}, err
 		}
+		o.settle(next)
 		if deletable(existing, next) {
 			return change{object: next, remove: true}, nil
 		}
@@ -146,6 +158,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	q.remember(o, stored)
 	if stored.GetGeneration() != generation || q.Resource == api.Services {
 		q.warn(p, stored)
 	}
@@ -199,7 +212,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	case version != existing.GetResourceVersion():
 		return q.conflict(optimisticLock)
 	}
-	if next.GetUID() != "" && next.GetUID() != existing.GetUID() {
+	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() { // a patch fails validation
 		return q.conflict(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
 	api.SetDefaults(next)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -276,6 +275,9 @@ func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Pro
 				q.warnings = append([]string{deprecated}, q.warnings...)
 			}
 		}
+		if q.Managed {
+			q.showOwners(resp)
+		}
 		resp.Warnings, resp.Release = q.warnings, q.server.release
 		q.server.addTable(q.Request, resp)
 		q.call.Reply(resp)
@@ -296,6 +298,9 @@ func (q *request) check() error {
 	}
 	if q.Object == nil && (q.Verb == api.Create || q.Verb == api.Update) {
 		return apierrors.NewBadRequest("no body")
+	}
+	if q.Verb == api.Patch {
+		return q.checkPatch()
 	}
 	return nil
 }
@@ -346,7 +351,7 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 		case "finalize":
 			return q.finalizeNamespace(p)
 		}
-		if q.PatchType == types.ApplyYAMLPatchType && q.Subresource == "" {
+		if q.applies() && q.Subresource == "" {
 			return q.applyPatch(p)
 		}
 		return q.updateObject(p)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -311,6 +310,7 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 		return nil, current, err != nil, err
 	}
 	if next.remove {
+		q.server.family.owners.Forget(existing)
 		return next.object, nil, true, nil
 	}
 	return q.written(w.value, revision, before), nil, true, nil
@@ -321,11 +321,8 @@ func (q *request) managedSize(obj api.Object, value []byte) int64 {
 	if q.server.release.Minor < managedSince {
 		return 0
 	}
-	return int64(q.server.family.managed.Of(obj, value, cmp.Or(q.FieldManager, q.component())))
+	return int64(q.server.family.managed.Of(obj, value, q.manager()))
 }
-
-// managedSince is the first minor in which all objects have managedFields (pkg/features, ServerSideApply, beta 1.18).
-const managedSince = 18
 
 func (q *request) notFound() error { return apierrors.NewNotFound(q.Resource.GroupResource(), q.Name) }
 
@@ -336,7 +333,7 @@ func (q *request) etcdFailed(err error) error {
 	if raft.CodeOf(err) == raft.DeadlineExceeded || errors.Is(err, sim.ErrTimeout) {
 		return q.timedOut()
 	}
-	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 500, Message: err.Error()}}
+	return asStatus(err)
 }
 
 // timedOut is the answer at the deadline. Writes are ended by their handler (finisher.go), reads by the time-out

@@ -37,7 +37,7 @@ func (x *exchange) readBody() error {
 	case api.Create, api.Update:
 		return x.readObject()
 	case api.Patch:
-		return x.readPatch()
+		x.request.Patch, x.request.PatchType = []byte(x.call.Body), types.PatchType(x.contentType())
 	case api.Delete, api.DeleteCollection:
 		return x.readDeleteOptions()
 	}
@@ -166,26 +166,6 @@ func (x *exchange) checkFields(read *api.Decoded) error {
 		x.warn(wrong...)
 	}
 	return nil
-}
-
-func (x *exchange) readPatch() error {
-	r := x.request
-	r.Patch, r.PatchType = []byte(x.call.Body), types.PatchType(x.contentType())
-	accepted := []string{string(types.JSONPatchType), string(types.MergePatchType), string(types.StrategicMergePatchType)}
-	if r.Resource.Definition != nil {
-		accepted = accepted[:2]
-	}
-	if x.release.Minor >= 16 { // gate ServerSideApply
-		accepted = append(accepted, string(types.ApplyYAMLPatchType))
-	}
-	if !slices.Contains(accepted, x.contentType()) {
-		return unsupportedMedia(accepted...)
-	}
-	o := metav1.PatchOptions{FieldManager: r.FieldManager}
-	if x.route.Query.Has("force") {
-		o.Force = ptr.To(r.Force)
-	}
-	return route.InvalidOptions("PatchOptions", validation.ValidatePatchOptions(&o, r.PatchType))
 }
 
 // readDeleteOptions takes the options from the body, or from the query if there is no body.

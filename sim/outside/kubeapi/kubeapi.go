@@ -97,6 +97,7 @@ func (x *exchange) serve() (err error) {
 		return err
 	}
 	x.noteChange()
+	x.request.Managed = x.format.as != asTable || x.call.Method != "GET"
 	resp, err := x.do(x.request)
 	if err != nil {
 		return err

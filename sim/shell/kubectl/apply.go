@@ -7,11 +7,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/client-go/util/csaupgrade"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"ksim/sim/api"
 )
@@ -145,51 +149,96 @@ func (a *applier) apply(d *document) error {
 
 // applyOnServer leaves it to the server to merge, and to know who owns which field.
 func (a *applier) applyOnServer(d *document) error {
-	text, err := compact(d.raw)
-	if err != nil {
-		return err
+	obj, err := a.sendApply(d, d.raw, a.serverSideManager())
+	if apierrors.IsUnsupportedMediaType(err) {
+		return fmt.Errorf("Server-side apply not available on the server: (%v)", err)
 	}
-	manager := "kubectl"
-	if a.flags.Changed("field-manager") {
-		manager = a.text("field-manager")
-	}
-	resp, err := a.do(&api.Request{Verb: api.Patch, Resource: d.mapping.Resource, Namespace: d.object.GetNamespace(),
-		Name: d.object.GetName(), Patch: text, PatchType: types.ApplyYAMLPatchType, FieldManager: manager,
-		Force: a.is("force-conflicts"), DryRun: a.dry == dryServer})
 	if apierrors.IsConflict(err) {
 		return fmt.Errorf("%v\n%s", err, conflictAdvice)
 	}
 	if err != nil {
 		return err
 	}
-	obj := resp.Object
-	if obj.GetAnnotations()[lastApplied] != "" && manager == "kubectl" && a.minor() >= 26 && a.dry == dryNone {
-		if obj, err = a.keepLastApplied(d); err != nil {
-			a.Failf(0, "Warning: failed to update %s annotation: %v", lastApplied, err)
-			obj = resp.Object
+	if obj.GetAnnotations()[lastApplied] != "" && a.minor() >= 26 {
+		if migrated, err := a.migrate(d, obj); err != nil {
+			a.Failf(0, "Warning: server rejected managed fields migration to Server-Side Apply. This is non-fatal and "+
+				"will be retried next time you apply. Error: %v", err)
+		} else {
+			obj = migrated
 		}
 	}
 	return a.done(obj, "serverside-applied")
 }
 
-// keepLastApplied keeps the annotation of client-side apply up to date, so that people can return to it
-// (saveLastApplyAnnotationIfNecessary, since v1.26).
-func (a *applier) keepLastApplied(d *document) (api.Object, error) {
-	if err := d.remember(); err != nil {
+func (a *applier) serverSideManager() string {
+	if a.flags.Changed("field-manager") {
+		return a.text("field-manager")
+	}
+	return "kubectl"
+}
+
+// sendApply applies content to the object of a document.
+func (a *applier) sendApply(d *document, content map[string]any, manager string) (api.Object, error) {
+	text, err := compact(content)
+	if err != nil {
 		return nil, err
 	}
-	meta := map[string]any{"name": d.object.GetName(), "annotations": map[string]any{
-		lastApplied: d.object.GetAnnotations()[lastApplied]}}
-	if d.object.GetNamespace() != "" {
-		meta["namespace"] = d.object.GetNamespace()
-	}
-	resp, err := a.do(&api.Request{Verb: api.Patch, Resource: d.mapping.Resource, Namespace: d.object.GetNamespace(),
-		Name: d.object.GetName(), PatchType: types.ApplyYAMLPatchType, FieldManager: "kubectl-last-applied", Force: true,
-		Patch: encode(map[string]any{"apiVersion": d.raw["apiVersion"], "kind": d.raw["kind"], "metadata": meta})})
+	return a.sendPatch(d, &api.Request{Patch: text, PatchType: types.ApplyYAMLPatchType, FieldManager: manager,
+		Force: a.is("force-conflicts") && manager != keepsLastApplied})
+}
+
+func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
+	r.Verb, r.Resource, r.DryRun = api.Patch, d.mapping.Resource, a.dry == dryServer
+	r.Namespace, r.Name = d.object.GetNamespace(), d.object.GetName()
+	resp, err := a.do(r)
 	if err != nil {
 		return nil, err
 	}
 	return resp.Object, nil
+}
+
+// keepsLastApplied owns the annotation of client-side apply, which stays so that people can return to that.
+const keepsLastApplied = "kubectl-last-applied"
+
+// migrate takes over the fields that client-side apply has set, and applies again, so that those go that the document
+// no longer has (saveLastApplyAnnotationIfNecessary and migrateToSSAIfNecessary, since v1.26).
+func (a *applier) migrate(d *document, obj api.Object) (_ api.Object, err error) {
+	annotation := fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", lastApplied))
+	ownersBy := func(operation metav1.ManagedFieldsOperationType) sets.Set[string] {
+		names := sets.New[string]()
+		for _, entry := range csaupgrade.FindFieldsOwners(obj.GetManagedFields(), operation, annotation) {
+			names.Insert(entry.Manager)
+		}
+		return names
+	}
+	manager := a.serverSideManager()
+	if manager == "kubectl" && len(ownersBy(metav1.ManagedFieldsOperationApply)) == 0 {
+		meta := map[string]any{"name": obj.GetName(),
+			"annotations": map[string]any{lastApplied: obj.GetAnnotations()[lastApplied]}}
+		only := map[string]any{"apiVersion": d.raw["apiVersion"], "kind": d.raw["kind"], "metadata": meta}
+		if obj, err = a.sendApply(d, only, keepsLastApplied); err != nil {
+			return nil, err
+		}
+	}
+	earlier := ownersBy(metav1.ManagedFieldsOperationUpdate)
+	for tries := 1; ; tries++ {
+		patch, err := csaupgrade.UpgradeManagedFieldsPatch(obj, earlier, manager)
+		if err != nil || patch == nil {
+			return obj, err
+		}
+		_, err = a.sendPatch(d, &api.Request{Patch: patch, PatchType: types.JSONPatchType, FieldManager: manager})
+		if err == nil {
+			return a.sendApply(d, d.raw, manager)
+		}
+		if !apierrors.IsConflict(err) || tries == maxPatchRetries {
+			return nil, err
+		}
+		at := &info{resource: d.mapping.Resource, namespace: obj.GetNamespace(), name: obj.GetName()}
+		if err := a.read(at); err != nil {
+			return nil, err
+		}
+		obj = at.object
+	}
 }
 
 const conflictAdvice = `Please review the fields above--they currently have other managers. Here

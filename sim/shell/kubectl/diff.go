@@ -32,8 +32,11 @@ func showDiff(k *kubectl, args []string) error {
 	if !k.has("filename") && !k.has("kustomize") {
 		return errors.New("must specify one of -f and -k")
 	}
-	if k.is("prune") || k.is("server-side") {
-		return errors.New("kubectl diff --prune and --server-side are not modelled by ksim")
+	if k.is("prune") {
+		return errors.New("kubectl diff --prune is not modelled by ksim")
+	}
+	if k.is("force-conflicts") && !k.is("server-side") {
+		return errors.New("--force-conflicts only works with --server-side")
 	}
 	list, problems := k.documents()
 	if len(problems) > 0 {
@@ -73,7 +76,11 @@ func (k *kubectl) wouldBe(d *document) (before, after api.Object, err error) {
 	} else if err != nil {
 		return nil, nil, err
 	}
-	after, _, err = a.patchOnce(at, d)
+	if k.is("server-side") {
+		after, err = a.sendApply(d, d.raw, a.serverSideManager())
+	} else {
+		after, _, err = a.patchOnce(at, d)
+	}
 	return at.object, after, err
 }
 

@@ -29,7 +29,9 @@ func runEdit(k *kubectl, args []string) error {
 		return errors.New("kubectl edit -o is not modelled by ksim")
 	}
 	objects := make([]api.Object, len(found))
-	for i, at := range found {
+	for i, at := range found { // the editor does not show managedFields
+		at.object = api.Copy(at.object)
+		at.object.SetManagedFields(nil)
 		objects[i] = at.object
 	}
 	shown := k.listed(objects, len(found) == 1).(interface{ UnstructuredContent() map[string]any }).UnstructuredContent()

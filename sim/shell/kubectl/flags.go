@@ -268,7 +268,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if r.Resource != nil && r.Resource.Namespaced && r.Namespace == "" && r.Verb != api.List {
 		r.Namespace = k.namespace
 	}
-	r.Within = k.timeout
+	r.Within, r.Managed = k.timeout, k.printsOwners()
 	asked, began := r, k.proc.Now()
 	if k.refusal != nil { // known once there is a connection
 		r = &api.Request{Verb: api.Get, Path: "/version", Within: k.timeout}

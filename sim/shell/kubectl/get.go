@@ -29,6 +29,14 @@ func (k *kubectl) format() *output.Format {
 		}}
 }
 
+// printsOwners reports whether the output can have managedFields. A template shows them without the flag.
+func (k *kubectl) printsOwners() bool {
+	names := func(flag string) bool {
+		return k.flags.Changed(flag) && strings.Contains(k.text(flag), "managedFields")
+	}
+	return k.flags.Changed("show-managed-fields") && k.is("show-managed-fields") || names("output") || names("template")
+}
+
 // getter is one execution of kubectl get.
 type getter struct {
 	*kubectl

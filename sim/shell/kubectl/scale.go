@@ -59,7 +59,7 @@ func (k *kubectl) scale(at *info, replicas, expected int, dry dryRun) error {
 	if !slices.Contains(at.resource.Sub, "scale") {
 		return errNotServed
 	}
-	if now := replicasOf(at.object); expected >= 0 && now != int32(expected) {
+	if now := replicasOf(at.resource, at.object); expected >= 0 && now != int32(expected) {
 		return fmt.Errorf("Expected replicas to be %d, was %d", expected, now)
 	}
 	if version := k.text("resource-version"); version != "" && version != at.object.GetResourceVersion() {
@@ -93,8 +93,11 @@ func (k *kubectl) awaitReplicas(at *info, replicas int32, deadline sim.Time) err
 	return f.run()
 }
 
-func replicasOf(obj api.Object) int32 {
+func replicasOf(r *api.Resource, obj api.Object) int32 {
 	switch obj := obj.(type) {
+	case *unstructured.Unstructured:
+		replicas, _, _ := unstructured.NestedInt64(obj.Object, r.ReplicasPath()...) // 0 if it has none
+		return int32(replicas)
 	case *appsv1.Deployment:
 		return ptr.Deref(obj.Spec.Replicas, 0)
 	case *appsv1.ReplicaSet:

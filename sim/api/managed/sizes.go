@@ -1,13 +1,3 @@
-// Package managed models how large metadata.managedFields is in a stored object (apimachinery pkg/util/managedfields,
-// meta/v1 generated.proto ManagedFieldsEntry, structured-merge-diff fieldpath/serialize.go, v0.36). ksim stores none of
-// what is not applied on the server, but the database grows by it.
-//
-// An object is taken to have two owners: one of its status, one of the rest. It leaves out further owners, and the
-// second keys of lists.
-//
-// What always holds: the size depends on the object's type, fields and names alone, not on their values.
-//
-// Start reading at Sizes.Of.
 package managed
 
 import (
@@ -19,12 +9,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"ksim/sim/api"
 )
 
-// Sizes remembers what it has found out about types, and about objects that are alike.
+// Sizes estimates how large managedFields would be in an object that is not tracked (meta/v1 generated.proto
+// ManagedFieldsEntry, structured-merge-diff fieldpath/serialize.go, v0.36). The object is taken to have two owners: one
+// of its status, one of the rest. The estimate leaves out further owners, and the second keys of lists.
+//
+// It remembers what it has found out about types, and about objects that are alike.
 type Sizes struct {
 	owned  map[reflect.Type]*ownedType
 	shapes map[shape]int
@@ -45,6 +38,9 @@ type shape struct {
 // Of returns how many bytes the stored object lacks because its managedFields are not kept. Objects of one kind and one
 // writer whose values are equally long are taken to have the same fields.
 func (c *Sizes) Of(obj api.Object, value []byte, writer string) int {
+	if isUntyped(obj) || len(obj.GetManagedFields()) > 0 {
+		return 0
+	}
 	of := shape{reflect.TypeOf(obj), len(value), writer}
 	size, known := c.shapes[of]
 	if !known {
@@ -55,9 +51,6 @@ func (c *Sizes) Of(obj api.Object, value []byte, writer string) int {
 }
 
 func (c *Sizes) of(obj api.Object, writer string) int {
-	if _, untyped := obj.(*unstructured.Unstructured); untyped || len(obj.GetManagedFields()) > 0 {
-		return 0
-	}
 	v := reflect.ValueOf(obj).Elem()
 	apiVersion := obj.GetObjectKind().GroupVersionKind().GroupVersion().String()
 	rest, status := 0, 0

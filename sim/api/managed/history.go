@@ -1,0 +1,280 @@
+package managed
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"ksim/sim/api"
+)
+
+// history stands for the entries of an object that stores none.
+type history struct {
+	notes   []note
+	cleared bool // the object really has no entries
+}
+
+// note is a write whose effect on the entries has not been computed, and the object that it has stored.
+type note struct {
+	*Write
+	stored api.Object
+}
+
+// chosen: only a loop writes one object more often, and its latest writes then replace its earlier ones.
+const maxNotes = 100
+
+// Note remembers a write to an object that is not tracked. It keeps w and its objects.
+func (o *Owners) Note(w *Write, stored api.Object) {
+	h := o.histories[stored.GetUID()]
+	if h == nil {
+		h = &history{}
+		o.histories[stored.GetUID()] = h
+	}
+	h.notes = slices.DeleteFunc(h.notes, func(n note) bool { // a restore of etcd has undone these
+		return w.Old != nil && api.Revision(n.stored) > api.Revision(w.Old)
+	})
+	if h.notes = append(h.notes, note{w, stored}); len(h.notes) > maxNotes {
+		h.notes = slices.Delete(h.notes, 1, 2)
+	}
+}
+
+// Clear remembers that a write has left an object without entries. It gets none until somebody applies it.
+func (o *Owners) Clear(obj api.Object) { o.histories[obj.GetUID()] = &history{cleared: true} }
+
+// Forget drops what is known of an object that is gone.
+func (o *Owners) Forget(obj api.Object) { delete(o.histories, obj.GetUID()) }
+
+// Of returns the entries of a stored object: its own, or those that follow from its history.
+func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
+	h := o.histories[obj.GetUID()]
+	if h == nil {
+		h = &history{}
+	}
+	if own := obj.GetManagedFields(); len(own) > 0 || h.cleared {
+		return own
+	}
+	past := replay{owners: o, resource: r, time: obj.GetCreationTimestamp()}
+	for _, n := range h.notes {
+		if api.Revision(n.stored) > api.Revision(obj) {
+			break
+		}
+		if n.Old != nil {
+			past.catchUp(n.Old)
+		}
+		past.entries, past.object, past.time = o.Update(n.Write, past.entries), n.stored, n.Time
+	}
+	past.catchUp(obj)
+	return past.entries
+}
+
+// replay is an object at one point of its history.
+type replay struct {
+	owners   *Owners
+	resource *api.Resource
+	object   api.Object // nil: it does not exist yet
+	entries  Entries
+	time     metav1.Time
+}
+
+// catchUp adds the writes of built-in components that have led to a later version: its creation, a write of the object
+// and a write of its status, as far as these are needed.
+func (r *replay) catchUp(later api.Object) {
+	if r.object != nil && r.object.GetResourceVersion() == later.GetResourceVersion() {
+		return
+	}
+	wanted := asWritten(later)
+	if r.object == nil {
+		r.write(creatorOf(r.resource, later), "", asCreated(r.resource, wanted))
+	} else {
+		r.object = asWritten(r.object)
+	}
+	if latest := latestTime(later); r.time.Before(&latest) {
+		r.time = latest
+	}
+	if !r.resource.HasSub("status") {
+		r.write(updaterOf(r.resource, later, ""), "", wanted)
+		return
+	}
+	r.write(updaterOf(r.resource, later, ""), "", withStatusOf(r.object, wanted))
+	r.write(updaterOf(r.resource, later, "status"), "status", wanted)
+}
+
+func (r *replay) write(manager, subresource string, next api.Object) {
+	if r.object != nil {
+		r.object.SetResourceVersion(next.GetResourceVersion())
+		r.object.SetGeneration(next.GetGeneration())
+	}
+	if !reflect.DeepEqual(r.object, next) {
+		r.entries = r.owners.Update(&Write{Resource: r.resource, Subresource: subresource, Manager: manager, Time: r.time,
+			Old: r.object, New: next}, r.entries)
+	}
+	r.object = next
+}
+
+const (
+	apiServer         = "kube-apiserver"
+	controllerManager = "kube-controller-manager"
+	scheduler         = "kube-scheduler"
+	kubelet           = "kubelet"
+)
+
+// creatorOf returns the component that creates objects such as this one.
+func creatorOf(r *api.Resource, obj api.Object) string {
+	name := obj.GetName()
+	switch {
+	case obj.GetAnnotations()[corev1.LastAppliedConfigAnnotation] != "":
+		return "kubectl-client-side-apply"
+	case r == api.Nodes, r == api.CSINodes, r == api.CertificateSigningRequests,
+		obj.GetAnnotations()[corev1.MirrorPodAnnotationKey] != "":
+		return kubelet
+	case r == api.Namespaces, r == api.PriorityClasses, r == api.FlowSchemas, r == api.PriorityLevelConfigurations,
+		r == api.APIServices, r == api.IPAddresses, obj.GetLabels()["kubernetes.io/bootstrapping"] != "",
+		name == "kubernetes", name == "extension-apiserver-authentication":
+		return apiServer
+	case r == api.Events, r == api.Leases, r == api.Endpoints, r == api.PersistentVolumes, r == api.PersistentVolumeClaims,
+		r == api.VolumeAttachments, r == api.Pods, name == "kube-root-ca.crt", len(obj.GetOwnerReferences()) > 0:
+		return updaterOf(r, obj, "")
+	}
+	return "kubeadm"
+}
+
+// updaterOf returns the component that changes objects such as this one, or their status.
+func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		if subresource == "status" && o.Spec.NodeName == "" {
+			return scheduler
+		}
+		if subresource == "status" {
+			return kubelet
+		}
+	case *corev1.Node:
+		if subresource == "status" {
+			return kubelet
+		}
+	case *corev1.Event:
+		switch by := o.Source.Component + o.ReportingController; {
+		case strings.HasPrefix(by, kubelet):
+			return kubelet
+		case strings.Contains(by, "scheduler"):
+			return scheduler
+		}
+	case *coordinationv1.Lease:
+		switch {
+		case o.Namespace == corev1.NamespaceNodeLease:
+			return kubelet
+		case strings.HasPrefix(o.Name, "apiserver-"):
+			return apiServer
+		}
+		return o.Name // a lock has the name of its program
+	}
+	if r == api.CustomResourceDefinitions || r == api.APIServices || obj.GetName() == "kubernetes" {
+		return apiServer
+	}
+	return controllerManager
+}
+
+// asWritten returns a copy of an object without what the API server adds by itself, which belongs to nobody.
+func asWritten(obj api.Object) api.Object {
+	obj = obj.DeepCopyObject().(api.Object)
+	obj.SetDeletionTimestamp(nil)
+	obj.SetDeletionGracePeriodSeconds(nil)
+	switch o := obj.(type) {
+	case *corev1.Namespace:
+		o.Spec.Finalizers, o.Status.Phase = nil, ""
+	case *corev1.Pod:
+		withoutAdmission(o)
+	}
+	return obj
+}
+
+// withoutAdmission takes from a pod what admission, its strategy and its binding have added.
+func withoutAdmission(pod *corev1.Pod) {
+	const token = "kube-api-access-"
+	spec := &pod.Spec
+	if pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
+		spec.NodeName = ""
+	}
+	if spec.ServiceAccountName == "default" {
+		spec.ServiceAccountName, spec.DeprecatedServiceAccount = "", ""
+	}
+	spec.Priority, spec.PreemptionPolicy, pod.Status.QOSClass = nil, nil, ""
+	if pod.Status.Phase == corev1.PodPending {
+		pod.Status.Phase = ""
+	}
+	spec.Tolerations = slices.DeleteFunc(spec.Tolerations, func(t corev1.Toleration) bool {
+		return t.TolerationSeconds != nil && (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable)
+	})
+	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return strings.HasPrefix(v.Name, token) })
+	for _, containers := range [...][]corev1.Container{spec.InitContainers, spec.Containers} {
+		for i, c := range containers {
+			containers[i].VolumeMounts = slices.DeleteFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool {
+				return strings.HasPrefix(m.Name, token)
+			})
+		}
+	}
+	pod.Status.Conditions = slices.DeleteFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionTrue
+	})
+}
+
+// asCreated returns a copy of an object without what is written only after its creation.
+func asCreated(r *api.Resource, obj api.Object) api.Object {
+	if !r.HasSub("status") {
+		return obj.DeepCopyObject().(api.Object)
+	}
+	created := withStatusOf(r.New(), obj)
+	if node, ok := created.(*corev1.Node); ok {
+		node.Spec = corev1.NodeSpec{}
+	}
+	return created
+}
+
+// withStatusOf returns a copy of obj with the status of old. The revision of a Deployment counts as status, because its
+// controller writes both together.
+func withStatusOf(old, obj api.Object) api.Object {
+	mixed := obj.DeepCopyObject().(api.Object)
+	if u, ok := mixed.(*unstructured.Unstructured); ok {
+		u.Object["status"] = old.(*unstructured.Unstructured).Object["status"]
+		return u
+	}
+	fieldOf(mixed, "Status").Set(fieldOf(old, "Status"))
+	if api.ResourceOf(obj) == api.Deployments {
+		const revision = "deployment.kubernetes.io/revision"
+		annotations := maps.Clone(obj.GetAnnotations())
+		if delete(annotations, revision); old.GetAnnotations()[revision] != "" && annotations != nil {
+			annotations[revision] = old.GetAnnotations()[revision]
+		}
+		mixed.SetAnnotations(annotations)
+	}
+	return mixed
+}
+
+func fieldOf(obj api.Object, name string) reflect.Value {
+	return reflect.ValueOf(obj).Elem().FieldByName(name)
+}
+
+// latestTime returns the time of the latest write that an object tells of: in its conditions, or as a lease.
+func latestTime(obj api.Object) (latest metav1.Time) {
+	if lease, ok := obj.(*coordinationv1.Lease); ok && lease.Spec.RenewTime != nil {
+		return metav1.Unix(lease.Spec.RenewTime.Unix(), 0)
+	}
+	status := fieldOf(obj, "Status")
+	if status.Kind() != reflect.Struct || !status.FieldByName("Conditions").IsValid() {
+		return latest
+	}
+	for _, condition := range status.FieldByName("Conditions").Seq2() {
+		for _, field := range condition.Fields() {
+			if t, ok := field.Interface().(metav1.Time); ok && latest.Before(&t) {
+				latest = t
+			}
+		}
+	}
+	return latest
+}

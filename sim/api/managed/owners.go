@@ -1,0 +1,258 @@
+package managed
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/managedfields"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/markers"
+)
+
+// Models managed fields and server-side apply (apimachinery pkg/util/managedfields, v0.37): the library itself, for
+// objects, their status and their scale. Leaves out: differences between releases after v1.18; the entries of an object
+// that is not tracked are missing in watches and in etcd, and those of built-in components are then inferred.
+
+// Entries are the managedFields of an object.
+type Entries = []metav1.ManagedFieldsEntry
+
+// Owners knows who owns which fields in one simulation.
+type Owners struct {
+	markers    markers.Table
+	converters map[schema.GroupVersionKind]*converter
+	histories  map[types.UID]*history
+}
+
+// NewOwners makes the memory of one simulation.
+func NewOwners() *Owners {
+	return &Owners{converters: map[schema.GroupVersionKind]*converter{}, histories: map[types.UID]*history{}}
+}
+
+// Write is one write of an object.
+type Write struct {
+	Resource    *api.Resource
+	Subresource string
+	Manager     string
+	Time        metav1.Time
+	Old         api.Object           // as it is stored; nil: the write creates it
+	Scale       *autoscalingv1.Scale // of Old, if the write is one of its scale
+	New         api.Object           // what the client wants the object or its scale to be, before admission
+}
+
+// Update returns the entries of an object after a write other than an apply. before are those of w.Old.
+func (o *Owners) Update(w *Write, before Entries) Entries {
+	next := w.New.DeepCopyObject().(api.Object)
+	api.SetDefaults(next)
+	w.Resource.Conform(next)
+	result, err := o.run(w, before, next, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
+		return m.Update(live, next, w.Manager)
+	})
+	if err != nil { // such an object is invalid, and validation says so in better words
+		return before
+	}
+	return result.GetManagedFields()
+}
+
+// Apply merges w.New, which is unstructured, into the object or its scale. The result has the entries of the whole
+// object. Errors: a StatusError for conflicts and for a wrong kind; others if w.New does not fit the schema.
+func (o *Owners) Apply(w *Write, before Entries, force bool) (api.Object, error) {
+	result, err := o.run(w, before, nil, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
+		return m.Apply(live, w.New, w.Manager, force)
+	})
+	if refusal, ok := errors.AsType[*apierrors.StatusError](err); ok && refusal.ErrStatus.Details != nil {
+		slices.SortStableFunc(refusal.ErrStatus.Details.Causes, func(a, b metav1.StatusCause) int {
+			return cmp.Compare(a.Message, b.Message)
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	next := w.written().New()
+	if merged, ok := result.(*unstructured.Unstructured); ok && !isUntyped(next) {
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(merged.Object, next); err != nil {
+			return nil, fmt.Errorf("failed to convert new object (%s/%s; %v) to proper version: unable to convert "+
+				"unstructured object to %[3]v: %v", w.New.GetNamespace(), w.New.GetName(), w.written().GVK, err)
+		}
+		return next, nil
+	}
+	return result, nil
+}
+
+func isUntyped(obj api.Object) bool {
+	_, untyped := obj.(*unstructured.Unstructured)
+	return untyped
+}
+
+// written returns the resource of what the client writes.
+func (w *Write) written() *api.Resource {
+	if w.Scale != nil {
+		return api.Scales()
+	}
+	return w.Resource
+}
+
+// run calls the library with a copy of the old object. It may change next, which is nil for an apply.
+func (o *Owners) run(w *Write, before Entries, next api.Object,
+	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
+	live := w.Resource.New()
+	var scale *managedfields.ScaleHandler
+	var err error
+	if w.Scale != nil {
+		live, scale = w.Scale.DeepCopy(), scaleHandler(w.Resource, before)
+		if before, err = scale.ToSubresource(); err != nil {
+			return nil, err
+		}
+	} else if w.Old != nil {
+		live = w.Old.DeepCopyObject().(api.Object)
+	}
+	clock := ranksOf(slices.Concat(before, w.New.GetManagedFields()))
+	if next != nil {
+		next.SetManagedFields(clock.hide(next.GetManagedFields()))
+	}
+	live.SetManagedFields(clock.hide(before))
+	made, err := call(o.manager(w), live)
+	if err != nil {
+		return nil, err
+	}
+	result := made.(api.Object)
+	after := clock.restore(result.GetManagedFields(), w.Time)
+	if scale != nil {
+		after, err = scale.ToParent(after)
+	}
+	result.SetManagedFields(after)
+	return result, err
+}
+
+func (o *Owners) manager(w *Write) *managedfields.FieldManager {
+	r := w.written()
+	c := o.converters[r.GVK]
+	if c == nil || c.resource.Version != r.Version { // a definition may have changed
+		if o.markers == nil {
+			o.markers = markers.Read()
+		}
+		c = &converter{r, schemaOf(r, o.markers)}
+		o.converters[r.GVK] = c
+	}
+	version := r.GVK.GroupVersion()
+	filters := map[fieldpath.APIVersion]fieldpath.Filter{}
+	if w.Scale == nil {
+		for _, name := range versionsOf(r) {
+			filters[fieldpath.APIVersion(name)] = ownable(r, w.Subresource)
+		}
+	}
+	m, err := managedfields.NewDefaultCRDFieldManager(c, c, c, c, r.GVK, version, w.Subresource, filters)
+	sim.Assert(err == nil, "a field manager can be made of a converter: %v", err)
+	return m
+}
+
+func versionsOf(r *api.Resource) []string {
+	versions := []string{r.GVK.GroupVersion().String()}
+	if r.Definition != nil {
+		for _, v := range r.Definition.Spec.Versions {
+			versions = append(versions, r.GVK.Group+"/"+v.Name)
+		}
+	}
+	return versions
+}
+
+// ownable leaves out the fields that a write of this subresource cannot change (pkg/registry/*/strategy.go
+// GetResetFields, v1.36).
+func ownable(r *api.Resource, subresource string) fieldpath.Filter {
+	var reset []string
+	switch {
+	case subresource == "ephemeralcontainers":
+		return fieldpath.NewIncludeMatcherFilter(fieldpath.MakePrefixMatcherOrDie("spec", "ephemeralContainers"))
+	case subresource == "approval":
+		reset = []string{"spec", "status.certificate"}
+	case subresource != "status" && r.HasSub("status"):
+		reset = []string{"status"}
+	case subresource != "status":
+	case r == api.Deployments:
+		reset = []string{"spec", "metadata.labels"}
+	case r == api.Pods:
+		reset = []string{"spec", "metadata.deletionTimestamp", "metadata.ownerReferences"}
+	default:
+		reset = []string{"spec"}
+	}
+	set := fieldpath.NewSet()
+	for _, path := range reset {
+		set.Insert(pathOf(strings.Split(path, ".")))
+	}
+	return fieldpath.NewExcludeSetFilter(set)
+}
+
+func pathOf(names []string) (path fieldpath.Path) {
+	for _, name := range names {
+		path = append(path, fieldpath.PathElement{FieldName: &name})
+	}
+	return path
+}
+
+func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler {
+	replicas := pathOf(r.ReplicasPath())
+	paths := managedfields.ResourcePathMappings{r.GVK.GroupVersion().String(): replicas}
+	for _, e := range entries {
+		paths[e.APIVersion] = replicas
+	}
+	return managedfields.NewScaleHandler(entries, r.GVK.GroupVersion(), paths)
+}
+
+// ranks hides virtual time from the library, which stamps an entry with the wall clock and then compares the times of
+// all. In place of its time each entry gets its rank, as a second in 1970: so the wall clock is always the latest.
+type ranks []int64
+
+func ranksOf(entries Entries) (r ranks) {
+	for _, e := range entries {
+		r = append(r, secondOf(e))
+	}
+	slices.Sort(r)
+	return r
+}
+
+func secondOf(e metav1.ManagedFieldsEntry) int64 {
+	if e.Time == nil {
+		return 0
+	}
+	return e.Time.Unix()
+}
+
+func (r ranks) hide(entries Entries) Entries {
+	hidden := slices.Clone(entries)
+	for i, e := range hidden {
+		if e.Time != nil {
+			hidden[i].Time = new(metav1.Unix(int64(slices.Index(r, secondOf(e))+1), 0))
+		}
+	}
+	return hidden
+}
+
+// restore gives the entries their times back, and now to the one that the library has stamped. It sorts them as the
+// library does.
+func (r ranks) restore(entries Entries, now metav1.Time) Entries {
+	for i, e := range entries {
+		if rank := secondOf(e); rank > int64(len(r)) {
+			entries[i].Time = &now
+		} else if rank > 0 {
+			entries[i].Time = new(metav1.NewTime(metav1.Unix(r[rank-1], 0).UTC()))
+		}
+	}
+	slices.SortFunc(entries, func(a, b metav1.ManagedFieldsEntry) int {
+		return cmp.Or(cmp.Compare(a.Operation, b.Operation), cmp.Compare(secondOf(a), secondOf(b)),
+			cmp.Compare(a.Manager, b.Manager), cmp.Compare(a.APIVersion, b.APIVersion),
+			cmp.Compare(a.Subresource, b.Subresource))
+	})
+	return entries
+}

@@ -1,0 +1,193 @@
+package managed
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	smd "sigs.k8s.io/structured-merge-diff/v6/schema"
+	"sigs.k8s.io/structured-merge-diff/v6/typed"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/crd"
+	"ksim/sim/api/markers"
+)
+
+// A real API server makes the library's schemas from its OpenAPI documents (kube-openapi pkg/schemaconv, v0.37). This
+// file follows the same rules, but starts from the Go type or the definition of a single kind.
+
+// The library's names for a value of any type: one that is owned as a whole, and one whose maps are owned key by key.
+const anyWhole, anyByKey = "__untyped_atomic_", "__untyped_deduced_"
+
+// schemaOf returns the schema of a resource's objects.
+func schemaOf(r *api.Resource, table markers.Table) typed.ParseableType {
+	b := builder{table, slices.Clone(typed.DeducedParseableType.Schema.Types)}
+	var root smd.TypeRef
+	switch _, untyped := r.New().(*unstructured.Unstructured); {
+	case !untyped:
+		root = b.ofGo(reflect.TypeOf(r.New()), markers.Markers{})
+	case r.Definition == nil:
+		root = b.ofObject(untypedSchema())
+	case r.Version.Schema == nil || r.Version.Schema.OpenAPIV3Schema == nil:
+		root = b.ofObject(&crd.Schema{PreserveUnknownFields: true})
+	default:
+		root = b.ofObject(r.Version.Schema.OpenAPIV3Schema)
+	}
+	return typed.ParseableType{TypeRef: root, Schema: &smd.Schema{Types: b.types}}
+}
+
+// untypedSchema stands for the schemas of the built-in kinds that have no Go type here, such as APIService. All their
+// lists are atomic, except for the conditions.
+func untypedSchema() *crd.Schema {
+	conditions := &crd.Schema{Type: "array", ListType: "map", ListMapKeys: []string{"type"}, Items: &crd.Schema{}}
+	names := &crd.Schema{Type: "object", Properties: map[string]*crd.Schema{"kind": {}, "listKind": {}, "plural": {},
+		"singular": {}, "shortNames": {}, "categories": {}}}
+	with := func(name string, s *crd.Schema) *crd.Schema {
+		return &crd.Schema{Type: "object", PreserveUnknownFields: true, Properties: map[string]*crd.Schema{name: s}}
+	}
+	return &crd.Schema{Properties: map[string]*crd.Schema{"spec": with("names", names),
+		"status": with("conditions", conditions)}}
+}
+
+// builder collects the named types of one schema.
+type builder struct {
+	markers markers.Table
+	types   []smd.TypeDef
+}
+
+func named(name string) smd.TypeRef { return smd.TypeRef{NamedType: &name} }
+
+func scalar(s smd.Scalar) smd.TypeRef { return smd.TypeRef{Inlined: smd.Atom{Scalar: &s}} }
+
+func list(items smd.TypeRef, listType string, keys []string) smd.TypeRef {
+	l := &smd.List{ElementType: items, ElementRelationship: smd.Atomic}
+	if listType == "map" || listType == "set" {
+		l.ElementRelationship, l.Keys = smd.Associative, keys
+	}
+	return smd.TypeRef{Inlined: smd.Atom{List: l}}
+}
+
+func relationship(mapType string) smd.ElementRelationship {
+	if mapType == "atomic" {
+		return smd.Atomic
+	}
+	return smd.Separable
+}
+
+// ofGo returns the schema of a Go type in a field with these markers.
+func (b *builder) ofGo(t reflect.Type, m markers.Markers) smd.TypeRef {
+	switch kind := t.Kind(); {
+	case kind == reflect.Pointer:
+		return b.ofGo(t.Elem(), m)
+	case t == reflect.TypeFor[runtime.RawExtension]() || t == reflect.TypeFor[metav1.FieldsV1]():
+		return named(anyWhole)
+	case reflect.PointerTo(t).Implements(marshaler): // a time, an amount, a number or a name
+		return scalar(smd.Untyped)
+	case kind == reflect.String, kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+		return scalar(smd.String)
+	case kind == reflect.Bool:
+		return scalar(smd.Boolean)
+	case kind == reflect.Slice:
+		return list(b.ofGo(t.Elem(), markers.Markers{}), m.ListType, m.ListMapKeys)
+	case kind == reflect.Map:
+		return smd.TypeRef{Inlined: smd.Atom{Map: &smd.Map{ElementType: b.ofGo(t.Elem(), markers.Markers{}),
+			ElementRelationship: relationship(m.MapType)}}}
+	case kind != reflect.Struct:
+		return scalar(smd.Numeric)
+	}
+	ref := named(t.PkgPath() + "." + t.Name())
+	if m.MapType != "" {
+		ref.ElementRelationship = new(relationship(m.MapType))
+	}
+	if !slices.ContainsFunc(b.types, func(d smd.TypeDef) bool { return d.Name == *ref.NamedType }) {
+		structure := &smd.Map{ElementRelationship: relationship(b.markers.OfType(t).MapType)}
+		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Atom: smd.Atom{Map: structure}})
+		if structure.Fields = b.fieldsOf(t); structure.Fields == nil {
+			structure.ElementType = named(anyByKey)
+		}
+	}
+	return ref
+}
+
+func (b *builder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
+	for f := range t.Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if name == "" && f.Anonymous {
+			fields = append(fields, b.fieldsOf(f.Type)...)
+		}
+		if name == "" || name == "-" {
+			continue
+		}
+		m := b.markers.OfField(t, name)
+		if m.ListType == "" && strings.Contains(f.Tag.Get("patchStrategy"), "merge") {
+			m.ListType, m.ListMapKeys = "map", strings.Fields(f.Tag.Get("patchMergeKey"))
+		}
+		field := smd.StructField{Name: name, Type: b.ofGo(f.Type, m)}
+		err := json.Unmarshal([]byte(cmp.Or(m.Default, "null")), &field.Default)
+		sim.Assert(err == nil, "the default of %s in %s is JSON: %v", name, t, err)
+		fields = append(fields, field)
+	}
+	return fields
+}
+
+// ofObject returns the schema of a custom resource, which has a kind and metadata whatever its definition says.
+func (b *builder) ofObject(s *crd.Schema) smd.TypeRef {
+	object := *s
+	object.Type, object.EmbeddedResource = "object", true
+	return b.ofCustom(&object, false)
+}
+
+// ofCustom returns a part of the schema of a custom resource. open: a part above it preserves unknown fields.
+func (b *builder) ofCustom(s *crd.Schema, open bool) smd.TypeRef {
+	if s == nil {
+		return named(anyWhole)
+	}
+	open = open || s.PreserveUnknownFields
+	switch s.Type {
+	case "integer", "number":
+		return scalar(smd.Numeric)
+	case "boolean":
+		return scalar(smd.Boolean)
+	case "string":
+		if s.Format == "" || s.Format == "byte" {
+			return scalar(smd.String)
+		}
+		return scalar(smd.Untyped)
+	case "array":
+		return list(b.ofCustom(s.Items, open), s.ListType, s.ListMapKeys)
+	case "object":
+		return smd.TypeRef{Inlined: smd.Atom{Map: b.mapOf(s, open)}}
+	}
+	anything := list(named(anyWhole), "", nil)
+	anything.Inlined.Scalar, anything.Inlined.Map = new(smd.Untyped), b.mapOf(s, open)
+	return anything
+}
+
+func (b *builder) mapOf(s *crd.Schema, open bool) *smd.Map {
+	m := &smd.Map{ElementRelationship: relationship(s.MapType)}
+	if s.EmbeddedResource {
+		m.Fields = b.fieldsOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
+		given := slices.ContainsFunc(m.Fields, func(f smd.StructField) bool { return f.Name == name })
+		if p := s.Properties[name]; p != nil && !given {
+			field := smd.StructField{Name: name, Type: b.ofCustom(p, open), Default: p.Default}
+			field.Type.Nullable = p.Nullable
+			m.Fields = append(m.Fields, field)
+		}
+	}
+	switch more := s.AdditionalProperties; {
+	case more != nil && more.Schema != nil:
+		m.ElementType = b.ofCustom(more.Schema, open)
+	case more != nil && more.Allows, more == nil && (open || len(m.Fields) == 0):
+		m.ElementType = named(anyByKey)
+	}
+	return m
+}
