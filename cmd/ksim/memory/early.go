@@ -5,13 +5,10 @@ import (
 	"runtime/debug"
 )
 
-// At start, a program builds tables that it keeps, so collecting garbage then is wasted work; and while the heap is
-// nearly empty, hugePages costs least. This package imports only the standard library: Go initializes it before the
-// packages that build most of these tables.
+// At start, a program builds tables that it keeps, so collecting garbage then is wasted work. This package imports
+// little: Go initializes it before the packages that build most of these tables.
 func init() {
 	if unlimited() {
-		debug.SetGCPercent(-1)
-		hugePages(Budget)
 		debug.SetGCPercent(400) // of 4 MB. Keep decides later on
 	}
 }

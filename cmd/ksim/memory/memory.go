@@ -18,12 +18,14 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+
+	"ksim/cmd/ksim/memory/huge"
 )
 
 const (
 	// Budget is what the heap may grow to before it is collected, in bytes. With what the runtime and the program need
 	// besides (spans half used, tables, code: some two fifths), 500 nodes with 10,000 pods stay below 600 MiB.
-	Budget = 424 << 20
+	Budget = huge.Size
 	// Small is the budget of somebody who sits before a run for hours and goes back in it. What little is alive then is
 	// collected in a few milliseconds, and memory that serves again costs less than new memory.
 	Small = 128 << 20
