@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"ksim/sim"
@@ -61,13 +62,18 @@ func (l *lessor) schedule() {
 // Run revokes what has expired.
 func (l *lessor) Run() {
 	now := l.server.kernel.Now()
-	for _, lease := range l.server.store.Leases() {
-		at, known := l.expiry[lease.ID]
-		if !known || at > now {
+	var expired []int64
+	for id, at := range l.expiry { // any order: sorted below
+		if at <= now && l.server.store.Lease(id) != nil {
+			expired = append(expired, id)
+		}
+	}
+	slices.Sort(expired)
+	for _, id := range expired {
+		if _, known := l.expiry[id]; !known { // the member has stopped leading meanwhile
 			continue
 		}
-		l.expiry[lease.ID] = now.Add(3 * time.Second) // lessor.expiredLeaseRetryInterval: if revoking fails
-		id := lease.ID
+		l.expiry[id] = now.Add(3 * time.Second) // lessor.expiredLeaseRetryInterval: if revoking fails
 		l.server.propose(&LeaseRevokeRequest{ID: id}, answerFunc(func(_ any, err error) {
 			if err != nil {
 				l.server.log.warn("etcdserver/server.go:900", "failed to revoke lease", "lease-id", fmt.Sprintf("%016x", id),

@@ -146,9 +146,21 @@ func (b *libraryMemory) ready(node *etcdraft.RawNode, rd *etcdraft.Ready) {
 	*b.now, b.spare = b.spare, nil
 }
 
+// takeMessages takes the messages that may be sent at once, unless more is ready. That spares heartbeats, reads and
+// forwarded proposals a Ready, which costs more than they do.
+func (b *libraryMemory) takeMessages(node *etcdraft.RawNode) (messages []pb.Message, more bool) {
+	messages = *b.now
+	*b.now = messages[:0]
+	if more = node.HasReady(); more || len(messages) == 0 {
+		*b.now = messages
+		return nil, more
+	}
+	*b.now, b.spare = b.spare, nil
+	return messages, false
+}
+
 // sent takes a list of messages that have been copied from. The library may have begun another one.
 func (b *libraryMemory) sent(list []pb.Message) {
-	clear(list)
 	if *b.now == nil {
 		*b.now = list[:0]
 	} else {

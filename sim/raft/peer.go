@@ -489,7 +489,4 @@ func (w *wire) carry(m *pb.Message) *pb.Message {
 }
 
 // delivered takes a message back that raft has taken, by value.
-func (w *wire) delivered(m *pb.Message) {
-	*m = pb.Message{}
-	w.free = append(w.free, m)
-}
+func (w *wire) delivered(m *pb.Message) { w.free = append(w.free, m) }

@@ -165,7 +165,11 @@ func (s *Server) crash(text string) {
 // advance takes what raft has ready, unless the last is not persisted yet.
 func (s *Server) advance() {
 	s.elections.fix()
-	for !s.busy && !s.handling && s.scope.Alive() && s.node.HasReady() {
+	for !s.busy && !s.handling && s.scope.Alive() {
+		if messages, more := s.library.takeMessages(s.node); !more {
+			s.sendAlone(messages)
+			return
+		}
 		s.library.ready(s.node, &s.ready)
 		more := !onlyMessages(&s.ready)
 		s.handle(&s.ready)
@@ -175,7 +179,18 @@ func (s *Server) advance() {
 	}
 }
 
-// onlyMessages reports whether handling a Ready cannot have made raft ready again: heartbeats and their answers.
+// sendAlone is handle when raft has nothing but messages that need not wait for the disk, or nothing at all.
+func (s *Server) sendAlone(messages []pb.Message) {
+	if len(messages) == 0 {
+		return
+	}
+	s.handling = true
+	s.send(messages)
+	s.handling = false
+	s.maybeSnapshot()
+}
+
+// onlyMessages reports whether handling a Ready cannot have made raft ready again.
 func onlyMessages(rd *etcdraft.Ready) bool {
 	return rd.SoftState == nil && etcdraft.IsEmptyHardState(rd.HardState) && len(rd.ReadStates) == 0 &&
 		len(rd.Entries) == 0 && etcdraft.IsEmptySnap(rd.Snapshot) && len(rd.CommittedEntries) == 0
@@ -204,7 +219,8 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 		return
 	}
 	if s.role == etcdraft.StateLeader {
-		s.send(rd)
+		s.send(rd.Messages)
+		rd.Messages = nil
 	}
 	mustSync, err := s.wal.save(rd)
 	s.handling = false
@@ -249,11 +265,10 @@ func (s *Server) synced() {
 	s.advance()
 }
 
-// send sends the messages of a Ready.
-func (s *Server) send(rd *etcdraft.Ready) {
-	s.peers.send(rd.Messages)
-	s.library.sent(rd.Messages)
-	rd.Messages = nil
+// send sends raft's messages.
+func (s *Server) send(messages []pb.Message) {
+	s.peers.send(messages)
+	s.library.sent(messages)
 }
 
 func (s *Server) persisted(rd *etcdraft.Ready) {
@@ -266,10 +281,9 @@ func (s *Server) persisted(rd *etcdraft.Ready) {
 	}
 	s.raftLog.append(rd.Entries)
 	if s.role != etcdraft.StateLeader {
-		s.send(rd)
+		s.send(rd.Messages)
 	}
-	s.ready = etcdraft.Ready{}
-	s.node.Advance(s.ready) // the library remembers what it was itself
+	s.node.Advance(etcdraft.Ready{}) // the library remembers what it was itself
 	s.library.lend(s.raftLog)
 	s.elections.fix()
 	s.handling = false

@@ -14,6 +14,7 @@ type intervals struct {
 	cuts   []string
 	pieces [][]*group // between a cut and the next, in the order of their starts
 	stale  bool
+	last   int // the piece that was found last: writes of one resource come in a row
 }
 
 // group returns the group of a span, making it if needed, at that revision of the store.
@@ -36,6 +37,9 @@ func (t *intervals) stab(key string) []*group {
 	if t.stale {
 		t.build()
 	}
+	if i := t.last; i+1 < len(t.cuts) && t.cuts[i] <= key && key < t.cuts[i+1] {
+		return t.pieces[i]
+	}
 	i, exact := slices.BinarySearch(t.cuts, key)
 	if !exact {
 		i--
@@ -43,6 +47,7 @@ func (t *intervals) stab(key string) []*group {
 	if i < 0 {
 		return nil
 	}
+	t.last = i
 	return t.pieces[i]
 }
 
