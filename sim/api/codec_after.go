@@ -26,10 +26,13 @@ func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before
 	if _, typed := before.Object.(message); !typed || err != nil || unknown != nil {
 		return Decode(r, value, modRevision)
 	}
+	if r == StatefulSets { // identify changes them, so they cannot share memory
+		return Decode(r, value, modRevision)
+	}
 	obj := r.New()
 	into := reflect.ValueOf(obj).Elem()
 	into.Set(reflect.ValueOf(before.Object).Elem())
-	if err := c.decodeChanges(into, is, was, true); err != nil {
+	if err := c.decodeChanges(into, is, was); err != nil {
 		return Decode(r, value, modRevision)
 	}
 	identify(r, obj, modRevision)
@@ -48,23 +51,20 @@ func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if like, ok := sibling.Object.(*corev1.Pod); ok { // these differ in the name of the token's volume
-		spec := &obj.(*corev1.Pod).Spec
-		share(reflect.ValueOf(&spec.Containers).Elem(), reflect.ValueOf(like.Spec.Containers))
-		share(reflect.ValueOf(&spec.Volumes).Elem(), reflect.ValueOf(like.Spec.Volumes))
-	}
 	c.siblings[string(generateName)] = Stored{append(sibling.Value[:0], value...), obj}
 	return obj, nil
 }
 
-// decodeChanges changes a struct that was decoded from the message was, so that it holds the message is. At the top of
-// an object it does the same within metadata, spec and status.
-func (c *Codec) decodeChanges(into reflect.Value, is, was []byte, top bool) error {
+// decodeChanges changes a struct that was decoded from the message was, so that it holds the message is.
+func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 	fields, last := c.fieldsOf(into.Type()), protowire.Number(0)
 	for len(is) > 0 || len(was) > 0 {
 		number := min(firstField(is), firstField(was))
 		now, count := leading(is, number)
-		before, countBefore := leading(was, number)
+		before, countBefore := now, count
+		if !bytes.HasPrefix(was, now) || firstField(was[len(now):]) == number {
+			before, countBefore = leading(was, number)
+		}
 		if number <= last || int(number) >= len(fields) || fields[number] < 0 || count+countBefore == 0 {
 			return errIrregular
 		}
@@ -73,9 +73,13 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte, top bool) erro
 			continue
 		}
 		var err error
-		if field := into.Field(fields[number]); top && field.Kind() == reflect.Struct && count == 1 && countBefore == 1 {
-			err = c.decodeChanges(field, content(now), content(before), false)
-		} else {
+		switch field := into.Field(fields[number]); {
+		case count == 1 && countBefore == 1 && c.numbersFields(field.Type()):
+			err = c.decodeChanges(field, content(now), content(before))
+		case count == countBefore && field.Kind() == reflect.Slice && field.Len() == count &&
+			c.numbersFields(field.Type().Elem()):
+			err = c.decodeItems(field, now, before)
+		default:
 			if field.SetZero(); field.Kind() == reflect.Slice && count > 1 {
 				field.Grow(count)
 			}
@@ -86,6 +90,31 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte, top bool) erro
 		}
 	}
 	return nil
+}
+
+// decodeItems is decodeChanges for a list of structs that has kept its length. The list gets new memory.
+func (c *Codec) decodeItems(list reflect.Value, is, was []byte) error {
+	old := list.Slice(0, list.Len())
+	list.SetZero()
+	list.Grow(old.Len())
+	list.SetLen(old.Len())
+	reflect.Copy(list, old)
+	for i := range list.Len() {
+		_, _, n := protowire.ConsumeField(is)
+		_, _, m := protowire.ConsumeField(was)
+		if !bytes.Equal(is[:n], was[:m]) {
+			if err := c.decodeChanges(list.Index(i), content(is), content(was)); err != nil {
+				return err
+			}
+		}
+		is, was = is[n:], was[m:]
+	}
+	return nil
+}
+
+// numbersFields reports whether a type is a struct whose fields are those of its message. A time or a quantity is not.
+func (c *Codec) numbersFields(t reflect.Type) bool {
+	return t.Kind() == reflect.Struct && len(c.fieldsOf(t)) > 0
 }
 
 // fieldsOf returns the index in a struct for each field number of its message, or -1.

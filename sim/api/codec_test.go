@@ -207,6 +207,11 @@ func TestCodecMakesOfKnownPartsWhatDecodeMakesOfThem(t *testing.T) {
 			got, err := codec.DecodeAfter(r, value, revision, before)
 			require.NoError(t, err)
 			require.Equal(t, want, got, r)
+			if before.Object != nil {
+				was, err := Decode(r, before.Value, revision-1)
+				require.NoError(t, err)
+				require.Equal(t, was, before.Object, "the version before has changed")
+			}
 			before = Stored{Value: value, Object: got}
 		}
 	}
