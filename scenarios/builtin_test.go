@@ -80,3 +80,18 @@ func stems(text string) []string {
 	}
 	return words
 }
+
+// The checks that are left out for a vetted file must neither find anything nor change the scenario.
+func TestBuiltinsAreTheSameWhenTheyAreTakenAsVetted(t *testing.T) {
+	for _, name := range Builtins() {
+		from, err := Builtin(name)
+		require.NoError(t, err)
+		checked, err := Parse(from)
+		require.NoError(t, err)
+		from.Vetted = true
+		vetted, err := Parse(from)
+		require.NoError(t, err)
+		vetted.origin.Vetted = false
+		require.Equal(t, checked, vetted, name)
+	}
+}

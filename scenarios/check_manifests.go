@@ -23,12 +23,15 @@ func (c *checker) checkManifests() {
 		return // told already
 	}
 	check := func(file, name, text string, place func(int) (int, int)) {
+		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
+		if c.vetted() && len(c.Traffic) == 0 { // checkTraffic needs the Services
+			return
+		}
 		m := &manifestChecker{problems: &source.Problems{File: file}, notes: &c.notes, place: place,
 			namespaces: &namespaces, release: release, services: &c.services, custom: custom}
 		m.check(text)
 		custom = append(custom, m.defined...)
 		c.Problems.Merge(m.problems)
-		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
 	}
 	taken := map[string]bool{}
 	for i, file := range c.origin.Manifests {

@@ -30,6 +30,9 @@ type Source struct {
 	Sealed bool
 	// Release is the Kubernetes release if the file names none; "": the default.
 	Release string
+	// Vetted is set for a built-in file, in which tests have looked for mistakes. Parse then leaves out the costly
+	// checks, unless parameters or the release are changed.
+	Vetted bool
 }
 
 // Parse reads and checks a scenario, with parameters replaced by set. What is no parameter may be a field of the
@@ -37,11 +40,13 @@ type Source struct {
 // which parameter does not exist.
 func Parse(from Source, set ...Param) (*Scenario, error) {
 	s, err := parse(from, set, nil)
-	if err != nil {
-		return nil, err
+	if err != nil || s.vetted() {
+		return s, err
 	}
 	return s, s.checkVaried()
 }
+
+func (s *Scenario) vetted() bool { return s.origin.Vetted && len(s.set) == 0 && s.origin.Release == "" }
 
 // parse does the work of Parse. seed picks the values of what varies; nil: the scenario's own.
 func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
@@ -154,7 +159,6 @@ func (c *checker) check() {
 	c.checkLength("duration", c.Duration)
 	c.checkCluster()
 	c.machines = c.Spec.Machines()
-	c.language = condition.New(c.names())
 	c.checkManifests()
 	c.checkFiles()
 	c.Warnings = append(c.Warnings, c.notes.warnings()...)
@@ -162,7 +166,9 @@ func (c *checker) check() {
 	c.checkSteps()
 	c.checkClients()
 	c.checkExpectations()
-	c.checkQuestions()
+	if !c.vetted() {
+		c.checkQuestions()
+	}
 	c.checkDrill()
 }
 
@@ -283,8 +289,11 @@ func (c *checker) workload(name string) (hint string, known bool) {
 
 // checkCondition compiles a condition and reports its mistakes with their places. It returns nil if there are any.
 func (c *checker) checkCondition(text *Condition) *condition.Condition {
-	if *text == "" {
+	if *text == "" || c.vetted() {
 		return nil
+	}
+	if c.language == nil {
+		c.language = condition.New(c.names())
 	}
 	cond, issues := c.language.Compile(string(*text))
 	for _, issue := range issues {

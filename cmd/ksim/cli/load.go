@@ -113,7 +113,11 @@ func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0]
 
 // LoadMoments finds and parses all that is asked for, before anything runs. Its error tells everything that is wrong.
 // Files with Kubernetes objects make one scenario together, at the place of the first. set has param=value.
-func LoadMoments(words []string, set ...string) (loaded []Input, err error) {
+func LoadMoments(words []string, set ...string) ([]Input, error) {
+	return (&Request{Set: set}).moments(words)
+}
+
+func (r *Request) moments(words []string) (loaded []Input, err error) {
 	var wrong []error
 	for _, word := range words {
 		wrong = append(wrong, Checked(func() {
@@ -121,6 +125,7 @@ func LoadMoments(words []string, set ...string) (loaded []Input, err error) {
 			from := Find(in.Moment.Word)
 			Refuse(drill.IsExam(from.Data), "%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
 				in.Moment.Word)
+			from.Vetted = r.Trusting && slices.Contains(scenarios.Builtins(), in.Moment.Word)
 			in.objects = scenarios.IsManifest(from.Data)
 			i := slices.IndexFunc(loaded, func(other Input) bool { return in.objects && other.objects })
 			if i < 0 {
@@ -132,7 +137,7 @@ func LoadMoments(words []string, set ...string) (loaded []Input, err error) {
 		}))
 	}
 	for i := range loaded {
-		wrong = append(wrong, Checked(func() { loaded[i].parse(set) }))
+		wrong = append(wrong, Checked(func() { loaded[i].parse(r.Set) }))
 	}
 	return loaded, errors.Join(wrong...)
 }
@@ -320,12 +325,14 @@ type Request struct {
 	Set     []string // param=value
 	Seed    *uint64  // nil: each scenario's own
 	Learner bool     `text:"-"` // what is asked tells nothing of a sealed drill
+	// Trusting takes built-in scenarios as they are, without looking for mistakes in them.
+	Trusting bool `text:"-"`
 }
 
 // Load finds and parses all scenarios, before anything runs. It ends the command if anything is wrong with them.
 // Commands that a link holds stay in its Moment.
 func (r *Request) Load(words ...string) []Input {
-	loaded := Got(LoadMoments(words, r.Set...))
+	loaded := Got(r.moments(words))
 	for i := range loaded {
 		in := &loaded[i]
 		Refuse(in.Sealed() && !r.Learner, "%s is sealed for learners: only ksim drill and ksim play open it", in.Word)

@@ -59,6 +59,7 @@ func shown(groups [][]*story.Run) (runs []*story.Run) {
 func (o *Run) Do(s *cli.Streams, words []string) {
 	cli.Refuse(ptr.Deref(o.Until, 1) == 0, "--until: 0, want a time from 1ms on")
 	work := cli.NewWork(s)
+	o.Trusting = true
 	loaded := o.LoadPart(words...)
 	if o.Experiment != "" {
 		o.experiment(s, work, loaded)
