@@ -109,7 +109,7 @@ func (r *Run) installAddons() error {
 	return r.typeIn(shell.NewSession(r.Cluster, first), command, installing)
 }
 
-// systemPodsToCome lists the pods of the control plane and of the add-ons that are missing or not ready.
+// systemPodsToCome names the first pods of the control plane or of the add-ons that are missing or not ready.
 func (r *Run) systemPodsToCome() []string {
 	ready := map[string]int{} // by name, or by the workload's label
 	for _, obj := range r.world.Objects(api.Pods) {
@@ -119,31 +119,30 @@ func (r *Run) systemPodsToCome() []string {
 			ready[pod.Labels["k8s-app"]]++
 		}
 	}
-	want := func(name string, count int) (lacks []string) {
-		if ready[name] < count {
-			lacks = append(lacks, fmt.Sprintf("%d of %d pods %s are ready", ready[name], count, name))
-		}
-		return lacks
-	}
 	var lacks []string
+	want := func(name string, count int) {
+		if ready[name] < count && lacks == nil {
+			lacks = []string{fmt.Sprintf("%d of %d pods %s are ready", ready[name], count, name)}
+		}
+	}
 	s := r.Scenario.Spec
 	for _, server := range r.world.APIReady() {
 		if s.Install != spec.Kubeadm {
 			break
 		}
 		for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
-			lacks = append(lacks, want(component+"-"+server.Machine, 1)...)
+			want(component+"-"+server.Machine, 1)
 		}
 		if s.Balancer() == spec.KubeVIP {
-			lacks = append(lacks, want("kube-vip-"+server.Machine, 1)...)
+			want("kube-vip-"+server.Machine, 1)
 		}
 		if s.Topology != spec.External {
-			lacks = append(lacks, want("etcd-"+server.Machine, 1)...)
+			want("etcd-"+server.Machine, 1)
 		}
 	}
 	if s.Addons {
-		lacks = append(lacks, want("kube-dns", 2)...)
-		lacks = append(lacks, want("kube-proxy", len(r.Scenario.names().Nodes))...)
+		want("kube-dns", 2)
+		want("kube-proxy", len(r.Scenario.names().Nodes))
 	}
 	return lacks
 }

@@ -219,8 +219,11 @@ func (r *Run) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.fl
 
 // Ended reports whether the run is over.
 func (r *Run) Ended() bool {
+	if len(r.boundaries) > 0 {
+		return false
+	}
 	end, known := r.End()
-	return known && len(r.boundaries) == 0 && r.floor >= end
+	return known && r.floor >= end
 }
 
 // End returns when the run ends; known is false while a step is to come whose time is not known.
@@ -238,7 +241,7 @@ func (r *Run) End() (end time.Duration, known bool) {
 func (r *Run) Step() error {
 	at, more := r.Kernel.NextAt()
 	next := at.Sub(r.Start)
-	if r.follow(next, more) {
+	if r.rest != nil && r.follow(next, more) {
 		return nil
 	}
 	end, known := r.End()
@@ -272,7 +275,15 @@ func (r *Run) Step() error {
 	if !more {
 		return fmt.Errorf("nothing more can happen at %s, and the scenario has not ended", r.Kernel.Now())
 	}
-	events := r.Kernel.Trace().Len()
+	return r.event()
+}
+
+// event runs the next event of the simulation, and looks at what it has changed.
+func (r *Run) event() error {
+	events := 0
+	if r.options.Causes {
+		events = r.Kernel.Trace().Len()
+	}
 	if _, err := r.Kernel.Step(); err != nil {
 		return err
 	}

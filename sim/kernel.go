@@ -135,14 +135,20 @@ func (k *Kernel) Step() (more bool, err error) {
 	if k.queue.length == 0 {
 		return false, nil
 	}
-	defer k.catch(&more, &err)
+	ran := false
+	defer func() {
+		if !ran { // recover alone would cost a tenth of a short event
+			err = k.caught(recover())
+		}
+	}()
 	k.step()
+	ran = true
 	return k.failure == nil, k.failure
 }
 
 // RunUntil runs all events due up to and including t, and sets the clock to t.
 func (k *Kernel) RunUntil(t Time) (err error) {
-	defer k.catch(nil, &err)
+	defer func() { err = k.caught(recover()) }()
 	for k.failure == nil {
 		at, ok := k.queue.first()
 		if !ok || at > t {
@@ -154,18 +160,13 @@ func (k *Kernel) RunUntil(t Time) (err error) {
 	return k.failure
 }
 
-// catch turns a panic into the kernel's failure.
-func (k *Kernel) catch(more *bool, err *error) {
-	v := recover()
-	if v == nil {
-		return
+// caught makes what was recovered, if anything, the kernel's failure, and returns the failure.
+func (k *Kernel) caught(v any) error {
+	if v != nil {
+		where := k.scope.Path() + " (" + k.what + ")"
+		k.failure = &Panic{Value: v, Where: where, At: k.now, Seed: k.seed, Stack: debug.Stack()}
 	}
-	where := k.scope.Path() + " (" + k.what + ")"
-	k.failure = &Panic{Value: v, Where: where, At: k.now, Seed: k.seed, Stack: debug.Stack()}
-	*err = k.failure
-	if more != nil {
-		*more = false
-	}
+	return k.failure
 }
 
 // step does Step's work; a panic passes through it.

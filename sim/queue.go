@@ -69,6 +69,7 @@ const (
 type wheel struct {
 	occupied uint64 // a bit a slot
 	slots    [slotCount][]queueItem
+	spare    [][]queueItem // the memory of slots whose time has come
 }
 
 // push adds an event that is not in the queue.
@@ -88,6 +89,9 @@ func (q *queue) put(item queueItem) {
 	n := (bits.Len64(uint64(item.at^q.base)) - 1 - finest) / slotBits
 	i := int(item.at>>(finest+n*slotBits)) % slotCount
 	w := &q.wheels[n]
+	if last := len(w.spare) - 1; last >= 0 && w.slots[i] == nil {
+		w.slots[i], w.spare = w.spare[last], w.spare[:last]
+	}
 	q.places[item.n] = place{int32(n*slotCount + i), int32(len(w.slots[i]))}
 	w.slots[i] = append(w.slots[i], item)
 	w.occupied |= 1 << i
@@ -131,7 +135,7 @@ func (q *queue) advance() {
 		width := finest + n*slotBits
 		q.base = (q.base>>(width+slotBits)<<slotBits | Time(i)) << width
 		items := w.slots[i]
-		w.slots[i] = items[:0] // what it holds now goes to the heap or to finer wheels
+		w.slots[i], w.spare = nil, append(w.spare, items[:0]) // what it holds now goes to the heap or to finer wheels
 		for _, item := range items {
 			q.put(item)
 		}

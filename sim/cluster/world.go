@@ -146,7 +146,7 @@ func (w *world) lookAtAll() {
 			w.lookAtProcess(h, p)
 		}
 		if h.Member && !slices.ContainsFunc(w.members, func(m member) bool { return m.machine == h.machine }) {
-			w.noteMember(-1, member{Member: truth.Member{Name: h.Name, Machine: h.Name}, machine: h.machine})
+			w.noteMember(-1, &member{Member: truth.Member{Name: h.Name, Machine: h.Name}, machine: h.machine})
 		}
 		if h.Role != spec.RoleControlPlane {
 			continue
@@ -165,7 +165,7 @@ func (w *world) lookAtAll() {
 		if m := &w.members[i]; m.process != nil && !m.process.Alive() {
 			w.last = m.view
 			ended := truth.Member{Name: m.Name, Machine: m.Machine}
-			w.noteMember(i, member{Member: ended, machine: m.machine, seat: m.seat})
+			w.noteMember(i, &member{Member: ended, machine: m.machine, seat: m.seat})
 		}
 	}
 }
@@ -174,8 +174,8 @@ func (w *world) lookAtAll() {
 func (w *world) lookAtProcess(h *host, p *hardware.Process) {
 	switch v := p.View().(type) {
 	case memberView:
-		w.noteMember(w.memberAt(h, p, v.MemberID()), member{Member: truth.Member{Name: h.Name, Machine: h.Name, Up: true,
-			Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
+		w.noteMember(w.memberAt(h, p, v.MemberID()), &member{Member: truth.Member{Name: h.Name, Machine: h.Name,
+			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
 			Patience: v.Patience(), Stands: v.Stands(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
 			machine: h.machine, process: p, store: v.Store(), view: v, id: v.ClusterID(), seat: v.MemberID(),
 			changed: v.MembersChanged()})
@@ -213,9 +213,9 @@ func (w *world) memberAt(h *host, p *hardware.Process, id uint64) int {
 }
 
 // noteMember notes what a member is now; at -1 it is a new one.
-func (w *world) noteMember(at int, now member) {
+func (w *world) noteMember(at int, now *member) {
 	if at < 0 {
-		w.members = append(w.members, now)
+		w.members = append(w.members, *now)
 		w.chooseCluster()
 		w.etcdMoved()
 		return
@@ -227,7 +227,7 @@ func (w *world) noteMember(at int, now member) {
 	} else if m.Member != now.Member {
 		w.changes.Touch(truth.EtcdState)
 	}
-	*m = now
+	*m = *now
 	if moved {
 		w.chooseCluster()
 		w.lookAtServers()
@@ -307,7 +307,7 @@ func (w *world) followStore() {
 	store := w.newest
 	for i := range w.members {
 		m := &w.members[i]
-		if m.store == nil || m.id != w.clusterID || w.strays(m) {
+		if m.store == nil || m.store == store || m.id != w.clusterID || w.strays(m) {
 			continue
 		}
 		if store == nil || m.store.Revision() > store.Revision() || !w.running(store) {
@@ -359,9 +359,12 @@ func (w *world) diskLost(machine string) {
 
 // running reports whether a store belongs to a member of the cluster that is up.
 func (w *world) running(store *mvcc.Store) bool {
-	return slices.ContainsFunc(w.members, func(m member) bool {
-		return m.store == store && m.id == w.clusterID && !w.strays(&m)
-	})
+	for i := range w.members {
+		if m := &w.members[i]; m.store == store && m.id == w.clusterID && !w.strays(m) {
+			return true
+		}
+	}
+	return false
 }
 
 // strays reports whether a member has applied what its leader has not: one with the old data in a cluster that was

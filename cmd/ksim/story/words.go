@@ -1,6 +1,7 @@
 package story
 
 import (
+	"bytes"
 	"cmp"
 	_ "embed"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"ksim/cmd/ksim/story/layout"
 	"ksim/sim"
@@ -221,7 +222,9 @@ type phrase struct{ Tone, Rank, Said, Past, Next string }
 
 var phrasebook = sync.OnceValue(func() map[string]phrase {
 	book := map[string]phrase{}
-	if err := yaml.UnmarshalStrict(phrases, &book); err != nil {
+	decoder := yaml.NewDecoder(bytes.NewReader(phrases))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&book); err != nil {
 		panic("phrases.yaml: " + err.Error())
 	}
 	return book
