@@ -104,6 +104,13 @@ func (h *history) level(id EventID) Level {
 	return Level(c.data[c.begin(place)] &^ detailed)
 }
 
+// time returns the time of the event with that ID, which comes after its level.
+func (h *history) time(id EventID) Time {
+	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
+	t, _ := binary.Uvarint(c.data[c.begin(place)+1:])
+	return Time(t)
+}
+
 // at returns the event with that ID.
 func (h *history) at(id EventID) Event {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize

@@ -135,6 +135,9 @@ func (t *Trace) Told() []Event {
 // Event returns the event with that ID, from 1 to Len.
 func (t *Trace) Event(id EventID) Event { return t.history.at(id) }
 
+// TimeOf is Event(id).T, for less.
+func (t *Trace) TimeOf(id EventID) Time { return t.history.time(id) }
+
 // Digest returns the SHA-256, in hex, over every field of every event so far, and over how many events the kernel has
 // run.
 func (t *Trace) Digest() string {

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,8 @@ import (
 // ones that it accepts and does nothing with.
 type Flags struct {
 	*pflag.FlagSet
-	accepted map[string]bool
+	accepted []string
+	switches []string // accepted, and without a value
 	checks   []flagCheck
 }
 
@@ -37,23 +39,27 @@ func NewFlags(program string) *Flags {
 	set := pflag.NewFlagSet(program, pflag.ContinueOnError)
 	set.Usage = func() {}
 	set.SortFlags = true
-	return &Flags{FlagSet: set, accepted: map[string]bool{}}
+	return &Flags{FlagSet: set}
 }
 
 // Accept declares real flags that have no effect in ksim.
-func (f *Flags) Accept(names ...string) {
-	for _, name := range names {
-		f.accepted[name] = true
-		f.Var(ignored{}, name, "")
-	}
-}
+func (f *Flags) Accept(names ...string) { f.accepted = append(f.accepted, names...) }
 
 // AcceptSwitches is Accept for flags that need no value.
-func (f *Flags) AcceptSwitches(names ...string) {
-	for _, name := range names {
-		f.accepted[name] = true
-		f.VarPF(ignored{}, name, "", "").NoOptDefVal = "true"
+func (f *Flags) AcceptSwitches(names ...string) { f.switches = append(f.switches, names...) }
+
+// Parse reads arguments. Of the hundreds of flags that are only accepted, pflag learns the few that are given.
+func (f *Flags) Parse(argv []string) error {
+	for _, arg := range argv {
+		switch name, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "="); {
+		case f.Lookup(name) != nil:
+		case slices.Contains(f.accepted, name):
+			f.Var(ignored{}, name, "")
+		case slices.Contains(f.switches, name):
+			f.VarPF(ignored{}, name, "", "").NoOptDefVal = "true"
+		}
 	}
+	return f.FlagSet.Parse(argv)
 }
 
 // ignored is the value of a flag without effect. It takes anything.
@@ -66,12 +72,12 @@ func (ignored) Type() string     { return "string" }
 // Names returns the names of the flags that are modelled, and of those that are only accepted, both sorted.
 func (f *Flags) Names() (modelled, accepted []string) {
 	f.VisitAll(func(flag *pflag.Flag) {
-		if f.accepted[flag.Name] {
-			accepted = append(accepted, flag.Name)
-		} else {
+		if _, is := flag.Value.(ignored); !is {
 			modelled = append(modelled, flag.Name)
 		}
 	})
+	accepted = slices.Concat(f.accepted, f.switches)
+	slices.Sort(accepted)
 	return modelled, accepted
 }
 

@@ -168,8 +168,7 @@ func (l *objectLock) update(p *sim.Proc, record LeaderElectionRecord, limit requ
 	if l.last == nil {
 		return fmt.Errorf("%s not initialized, call get or create first", l.of.Singular)
 	}
-	object, ok := l.last.DeepCopyObject().(api.Object)
-	sim.Assert(ok, "a copy of %s is a %T", l.key, object)
+	object := api.Copy(l.last)
 	l.write(object, record)
 	return l.send(p, api.Update, object, limit)
 }
@@ -230,8 +229,9 @@ func LockHolder(object api.Object) string {
 func writeLease(object api.Object, record LeaderElectionRecord) {
 	lease, ok := object.(*coordinationv1.Lease)
 	sim.Assert(ok, "a lease lock holds a %T", object)
-	seconds, transitions := int32(record.LeaseDuration/time.Second), int32(record.Transitions)
-	lease.Spec.HolderIdentity = &record.HolderIdentity
+	holder, seconds, transitions := record.HolderIdentity, int32(record.LeaseDuration/time.Second),
+		int32(record.Transitions)
+	lease.Spec.HolderIdentity = &holder
 	lease.Spec.LeaseDurationSeconds = &seconds
 	lease.Spec.LeaseTransitions = &transitions
 	lease.Spec.AcquireTime = &metav1.MicroTime{Time: record.AcquireTime}

@@ -2,6 +2,7 @@ package validation
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -41,6 +42,11 @@ func MetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
 		apivalidation.ValidateObjectMetaAccessorUpdate(obj, old, field.NewPath("metadata"))...)
 }
 
+// sameTexts is maps.Equal. The versions of an object mostly share one map.
+func sameTexts(a, b map[string]string) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() || maps.Equal(a, b)
+}
+
 // sameMeta reports whether two versions of an object have all in common that is checked.
 func sameMeta(obj, old metav1.Object) bool {
 	return obj.GetName() == old.GetName() && obj.GetNamespace() == old.GetNamespace() && obj.GetUID() == old.GetUID() &&
@@ -48,7 +54,7 @@ func sameMeta(obj, old metav1.Object) bool {
 		obj.GetGeneration() >= old.GetGeneration() && obj.GetCreationTimestamp() == old.GetCreationTimestamp() &&
 		obj.GetDeletionTimestamp().Equal(old.GetDeletionTimestamp()) &&
 		ptr.Equal(obj.GetDeletionGracePeriodSeconds(), old.GetDeletionGracePeriodSeconds()) &&
-		maps.Equal(obj.GetLabels(), old.GetLabels()) && maps.Equal(obj.GetAnnotations(), old.GetAnnotations()) &&
+		sameTexts(obj.GetLabels(), old.GetLabels()) && sameTexts(obj.GetAnnotations(), old.GetAnnotations()) &&
 		slices.Equal(obj.GetFinalizers(), old.GetFinalizers()) && len(obj.GetManagedFields()) == 0 &&
 		slices.EqualFunc(obj.GetOwnerReferences(), old.GetOwnerReferences(), sameOwner)
 }
@@ -210,7 +216,7 @@ func subdomainName(name string, prefix bool) []string {
 		}
 		before = c
 	}
-	if before == '-' || before == '.' || len(name) > validation.DNS1123SubdomainMaxLength {
+	if before == '-' && !prefix || before == '.' || len(name) > validation.DNS1123SubdomainMaxLength {
 		return apivalidation.NameIsDNSSubdomain(name, prefix)
 	}
 	return nil

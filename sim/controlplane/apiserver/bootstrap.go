@@ -195,7 +195,7 @@ func (s *Server) renewIdentity(p *sim.Proc, name, holder string) {
 	}
 	r := &api.Request{Verb: api.Create, Resource: api.Leases, Namespace: metav1.NamespaceSystem, Name: name}
 	if is != nil {
-		lease := is.(*coordinationv1.Lease).DeepCopy()
+		lease := api.Copy(is).(*coordinationv1.Lease)
 		lease.Spec.HolderIdentity, lease.Spec.RenewTime = &holder, &now
 		r.Verb, r.Object = api.Update, lease
 	} else {

@@ -121,25 +121,26 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 
 func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) error {
 	s := e.server
-	wanted := &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
-		Labels: map[string]string{discoveryv1.LabelSkipMirror: "true"}}}
+	is, err := s.lookup(p, api.Endpoints, metav1.NamespaceDefault, serviceName)
+	old, _ := is.(*corev1.Endpoints)
+	if err != nil || old != nil && slices.Equal(endpointIPs(old), ips) {
+		return err
+	}
+	next := old.DeepCopy()
+	if old == nil {
+		next = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
+			Labels: map[string]string{discoveryv1.LabelSkipMirror: "true"}}}
+	}
+	next.Subsets = nil
 	if len(ips) > 0 {
 		subset := corev1.EndpointSubset{Ports: []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort),
 			Protocol: corev1.ProtocolTCP}}}
 		for _, ip := range ips {
 			subset.Addresses = append(subset.Addresses, corev1.EndpointAddress{IP: ip})
 		}
-		wanted.Subsets = []corev1.EndpointSubset{subset}
+		next.Subsets = []corev1.EndpointSubset{subset}
 	}
-	return e.write(p, api.Endpoints, wanted, func(is api.Object) (api.Object, bool) {
-		old := is.(*corev1.Endpoints)
-		if slices.Equal(endpointIPs(old), ips) {
-			return nil, false
-		}
-		next := old.DeepCopy()
-		next.Subsets = wanted.Subsets
-		return next, true
-	})
+	return e.write(p, api.Endpoints, next)
 }
 
 func endpointIPs(e *corev1.Endpoints) []string {
@@ -154,53 +155,39 @@ func endpointIPs(e *corev1.Endpoints) []string {
 
 func (e *endpointReconciler) writeSlice(p *sim.Proc, ips []string) error {
 	s := e.server
-	wanted := &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4,
-		ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
-			Labels: map[string]string{discoveryv1.LabelServiceName: serviceName}},
-		Ports: []discoveryv1.EndpointPort{{Name: ptr.To("https"), Protocol: ptr.To(corev1.ProtocolTCP),
-			Port: ptr.To(int32(s.options.securePort))}}}
+	is, err := s.lookup(p, api.EndpointSlices, metav1.NamespaceDefault, serviceName)
+	old, _ := is.(*discoveryv1.EndpointSlice)
+	same := func(e discoveryv1.Endpoint, ip string) bool { return len(e.Addresses) == 1 && e.Addresses[0] == ip }
+	if err != nil || old != nil && slices.EqualFunc(old.Endpoints, ips, same) {
+		return err
+	}
+	next := old.DeepCopy()
+	if old == nil {
+		next = &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4,
+			ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
+				Labels: map[string]string{discoveryv1.LabelServiceName: serviceName}},
+			Ports: []discoveryv1.EndpointPort{{Name: ptr.To("https"), Protocol: ptr.To(corev1.ProtocolTCP),
+				Port: ptr.To(int32(s.options.securePort))}}}
+	}
+	next.Endpoints = nil
 	for _, ip := range ips {
-		wanted.Endpoints = append(wanted.Endpoints, discoveryv1.Endpoint{Addresses: []string{ip},
+		next.Endpoints = append(next.Endpoints, discoveryv1.Endpoint{Addresses: []string{ip},
 			Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true)}})
 	}
-	return e.write(p, api.EndpointSlices, wanted, func(is api.Object) (api.Object, bool) {
-		old := is.(*discoveryv1.EndpointSlice)
-		same := slices.EqualFunc(old.Endpoints, ips, func(e discoveryv1.Endpoint, ip string) bool {
-			return len(e.Addresses) == 1 && e.Addresses[0] == ip
-		})
-		if same {
-			return nil, false
-		}
-		next := old.DeepCopy()
-		next.Endpoints = wanted.Endpoints
-		return next, true
-	})
+	return e.write(p, api.EndpointSlices, next)
 }
 
-// write creates wanted, or updates what is there if changed says so. What is there is looked up in the cache: a cache
-// that is behind costs a conflict, and another try in the next round.
-func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, wanted api.Object,
-	changed func(is api.Object) (api.Object, bool)) error {
-	s := e.server
-	is, err := s.lookup(p, r, wanted.GetNamespace(), wanted.GetName())
-	switch {
-	case err != nil:
-		return err
-	case is == nil:
-		_, err = s.internal(p, &api.Request{Verb: api.Create, Resource: r, Namespace: wanted.GetNamespace(),
-			Object: wanted})
-		if apierrors.IsAlreadyExists(err) {
-			err = nil
-		}
+// write creates an object, or updates it if it has a resourceVersion. That comes from the cache: a cache that is behind
+// costs a conflict, and another try in the next round.
+func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, next api.Object) error {
+	request := &api.Request{Verb: api.Create, Resource: r, Namespace: next.GetNamespace(), Object: next}
+	if next.GetResourceVersion() != "" {
+		request.Verb, request.Name = api.Update, next.GetName()
+	}
+	if _, err := e.server.internal(p, request); !apierrors.IsAlreadyExists(err) {
 		return err
 	}
-	next, ok := changed(is)
-	if !ok {
-		return nil
-	}
-	_, err = s.internal(p, &api.Request{Verb: api.Update, Resource: r, Namespace: next.GetNamespace(),
-		Name: next.GetName(), Object: next})
-	return err
+	return nil
 }
 
 // lookup returns an object from the cache, or from etcd if there is no cache; nil if there is none.

@@ -118,7 +118,7 @@ func (f *family) drop(key string, first *intent, gone func(*intent) bool) {
 // An event that is older than the write made the same revision before etcd was restored.
 func (f *family) wrote(in *intent, revision int64) sim.EventID {
 	f.end(in)
-	if id := f.kernel.Trace().WriteOf(revision); id != 0 && f.kernel.Trace().Event(id).T >= in.sent {
+	if id := f.kernel.Trace().WriteOf(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sent {
 		return id
 	}
 	id := f.kernel.Root().Emit(in.by.traceEvent(&in.write))

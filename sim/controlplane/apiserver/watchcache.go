@@ -75,7 +75,7 @@ type freshWaiter struct {
 
 func newWatchCache(s *Server, r *api.Resource, client etcdClient) *watchCache {
 	c := &watchCache{server: s, resource: r, client: client, objects: map[string]*entry{}, notReadyAt: s.kernel.Now(),
-		window: make([]cacheEvent, windowMin), touched: map[string]int64{}}
+		touched: map[string]int64{}}
 	if r == api.Pods {
 		c.byNode = map[string]map[string]*entry{}
 	}
@@ -259,6 +259,9 @@ func (c *watchCache) inOrder() *btree.Set[string] {
 // append puts an event into the window, which grows while its oldest event is fresh and shrinks when a quarter would do
 // (watch_cache.go resizeCacheLocked).
 func (c *watchCache) append(ev cacheEvent) {
+	if c.window == nil { // most resources never have an event
+		c.window = make([]cacheEvent, windowMin)
+	}
 	capacity := len(c.window)
 	if c.size == capacity {
 		switch oldest := &c.window[c.start]; {

@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -269,7 +268,7 @@ func (s *watcherSet) sendBookmarks() {
 	for n < len(s.bookmarks) && s.bookmarks[n].at <= now {
 		n++
 	}
-	due := slices.Clone(s.bookmarks[:n])
+	due := s.bookmarks[:n]
 	s.bookmarks = s.bookmarks[n:]
 	for _, d := range due {
 		w := d.watcher

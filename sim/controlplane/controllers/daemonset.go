@@ -184,7 +184,7 @@ func (dsc *daemonSetController) deletePod(pod *corev1.Pod) {
 // daemonTolerations are what every pod of a DaemonSet tolerates (util/daemonset_util.go
 // AddOrUpdateDaemonPodTolerations). They replace those of the template, so its tolerationSeconds do not count.
 func daemonTolerations(spec *corev1.PodSpec) []corev1.Toleration {
-	all := slices.Clone(spec.Tolerations)
+	all := append(make([]corev1.Toleration, 0, len(spec.Tolerations)+7), spec.Tolerations...) // room for those below
 	add := func(key string, effect corev1.TaintEffect) {
 		forever := corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: effect}
 		all = slices.DeleteFunc(all, func(t corev1.Toleration) bool { return forever.MatchToleration(&t) })
