@@ -217,6 +217,11 @@ func definition(spec map[string]any) {
 		spec["versions"] = versions
 	}
 	delete(spec, "version")
+	if conversion, _ := spec["conversion"].(map[string]any); conversion["webhookClientConfig"] != nil {
+		spec["conversion"] = map[string]any{"strategy": conversion["strategy"], "webhook": map[string]any{
+			"clientConfig":             conversion["webhookClientConfig"],
+			"conversionReviewVersions": conversion["conversionReviewVersions"]}}
+	}
 	validation, _ := spec["validation"].(map[string]any)
 	prunes := spec["preserveUnknownFields"] == false
 	each(versions, func(v map[string]any) {
