@@ -91,8 +91,7 @@ func (c *checker) checkCluster() {
 	if in.Install == string(spec.Systemd) {
 		s.Install = spec.Systemd
 	}
-	if len(in.Dump) > 0 {
-		c.checkDump(in, s)
+	if in.isCopy() && c.checkDump(in, s) {
 		c.checkLoadBalancer(in, s)
 	} else {
 		c.checkTopology(in, s)

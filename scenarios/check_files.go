@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ksim/scenarios/dump"
 	"ksim/scenarios/source"
 )
 
@@ -77,8 +78,18 @@ func (c *checker) checkPlaces(files []source.Pair) {
 // Beside returns the files of the scenario's folder that were read for it.
 func (s *Scenario) Beside() []string { return s.beside }
 
-// beside reads a file of the scenario's folder.
+// beside reads a file of the scenario's folder that is not an etcd snapshot.
 func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
+	if data, ok = c.readBeside(at, name); ok && dump.IsSnapshot(data) {
+		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
+			name)
+		return nil, false
+	}
+	return data, ok
+}
+
+// readBeside reads a file of the scenario's folder.
+func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool) {
 	if !filepath.IsLocal(name) || strings.Contains(name, `\`) {
 		c.Problems.At(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
 		return nil, false

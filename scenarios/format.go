@@ -77,6 +77,7 @@ type Param struct{ Name, Value string }
 type Cluster struct {
 	Kubernetes    Scalar        `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
 	Dump          []string      `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
+	From          string        `yaml:"from" doc:"a copy of a cluster: the file that etcdctl snapshot save wrote"`
 	Install       string        `yaml:"install" oneof:"kubeadm|systemd" doc:"what runs the control plane"`
 	Topology      TopologyKind  `yaml:"topology" doc:"where etcd runs, or a name that ksim topology list has"`
 	ControlPlanes Machines      `yaml:"controlPlanes" doc:"a number, or a list of {name, zone}"`

@@ -220,11 +220,9 @@ func (c *checker) unique(seen map[string]bool, name *string, what string) {
 
 // machine reports a name that no machine has.
 func (c *checker) machine(name *string, what string) {
-	var names []string
-	for _, m := range c.machines {
-		names = append(names, m.Name)
-	}
-	if *name != "" && !slices.Contains(names, *name) {
+	names := c.machineNames()
+	unread := c.Cluster.isCopy() && c.Dump == nil // which is reported already
+	if *name != "" && !slices.Contains(names, *name) && !unread {
 		c.wrong(name, "%s: no machine %q%s; there are: %s", what, *name, source.Suggest(*name, names), shortList(names))
 	}
 }

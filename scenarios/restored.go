@@ -47,45 +47,109 @@ func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scen
 	return FromDump(d, wanted, set...)
 }
 
-// checkDump has the machines and the objects of another cluster take the place of new ones.
-func (c *checker) checkDump(in *Cluster, s *spec.Cluster) {
-	// any order: problems are sorted
-	for what, given := range map[string]bool{"install": in.Install != "", "topology": in.Topology != "",
-		"controlPlanes": in.ControlPlanes.Given, "etcd": in.Etcd.Given, "workers": in.Workers.Given,
-		"zones": len(in.Zones) > 0, "addons": in.Addons} {
-		if given {
-			c.wrong(&in.Dump, "dump: the machines come from its files; leave out %s", what)
-		}
+// isCopy reports whether the cluster begins with the state of another one.
+func (in *Cluster) isCopy() bool { return in.From != "" || len(in.Dump) > 0 }
+
+// checkDump has the objects of another cluster take the place of new ones. It reports whether the machines come from
+// that cluster, too.
+func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
+	place, key := c.Place(&in.Dump), "dump"
+	if in.From != "" {
+		place, key = c.Place(&in.From), "from"
 	}
 	d := c.origin.Dump
 	if d == nil {
-		var files []dump.File
-		for i := range in.Dump {
-			if data, ok := c.beside(c.Place(&in.Dump[i]), in.Dump[i]); ok {
-				files = append(files, dump.File{Name: in.Dump[i], Data: data})
+		d = c.readDump(in, place, key)
+	}
+	switch {
+	case d == nil:
+		return true // so that nothing more is said about machines
+	case d.NeedsMachines():
+		if d.FillState(s); in.Addons {
+			c.Problems.At(place, "%s: the add-ons come from the snapshot; leave out addons", key)
+		}
+	default:
+		machines = true
+		// any order: problems are sorted
+		for what, given := range map[string]bool{"install": in.Install != "", "topology": in.Topology != "",
+			"controlPlanes": in.ControlPlanes.Given, "etcd": in.Etcd.Given, "workers": in.Workers.Given,
+			"zones": len(in.Zones) > 0, "addons": in.Addons} {
+			if given {
+				c.Problems.At(place, "%s: the machines come from the Nodes of the copied cluster; leave out %s", key, what)
 			}
 		}
-		var latest time.Time
-		if !in.Clock.IsZero() {
-			latest = in.Clock.Add(-leads[1]) // before the machines are switched on
+		if err := d.Fill(s); err != nil {
+			c.Problems.At(place, "%s: %v", key, err)
+			return true
 		}
-		var err error
-		var wrong *source.Problems
-		if d, err = dump.Read(files, dump.Options{Release: string(in.Kubernetes), Latest: latest}); errors.As(err, &wrong) {
-			c.Problems.Merge(wrong)
-			return
-		} else if err != nil {
-			c.wrong(&in.Dump, "dump: %v", err)
-			return
-		}
-	}
-	if err := d.Fill(s); err != nil {
-		c.wrong(&in.Dump, "dump: %v", err)
-		return
 	}
 	c.Dump = d
 	for _, note := range d.NotModelled {
 		c.Warnings = append(c.Warnings, source.Problem{File: d.Files[0].Name, Line: 1, Column: 1, Message: note})
+	}
+	return machines
+}
+
+// readDump reads the files of from and dump. If that fails, it reports why and returns nil.
+func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Dump {
+	var files []dump.File
+	complete := true
+	read := func(name *string) {
+		data, ok := c.readBeside(c.Place(name), *name)
+		files, complete = append(files, dump.File{Name: *name, Data: data}), complete && ok
+	}
+	if in.From != "" {
+		if read(&in.From); complete && !dump.IsSnapshot(files[0].Data) {
+			c.Problems.At(place, "from: %q is not an etcd snapshot; want a file that etcdctl snapshot save wrote. For the "+
+				"output of kubectl get, write dump: [%s]", in.From, in.From)
+			return nil
+		}
+	}
+	for i := range in.Dump {
+		read(&in.Dump[i])
+	}
+	if !complete {
+		return nil
+	}
+	var latest time.Time
+	if !in.Clock.IsZero() {
+		latest = in.Clock.Add(-leads[1]) // before the machines are switched on
+	}
+	d, err := dump.Read(files, dump.Options{Release: string(in.Kubernetes), Latest: latest})
+	var wrong *source.Problems
+	switch {
+	case errors.As(err, &wrong):
+		c.Problems.Merge(wrong)
+	case err != nil:
+		c.Problems.At(place, "%s: %v", key, err)
+	default:
+		return d
+	}
+	return nil
+}
+
+// CopiedFrom returns the paths of the files that the cluster is a copy of.
+func (s *Scenario) CopiedFrom() (paths []string) {
+	if s.Dump == nil {
+		return nil
+	}
+	for _, f := range s.Dump.Files {
+		if s.origin.Dump == nil { // the scenario has named it
+			f.Name = filepath.Join(filepath.Dir(s.origin.Name), f.Name)
+		}
+		paths = append(paths, f.Name)
+	}
+	return paths
+}
+
+// nameCopied gives the files of CopiedFrom other names in a scenario's document.
+func (s *Scenario) nameCopied(document *source.Node, names []string) {
+	if len(names) > 0 && s.Cluster.From != "" {
+		document.Put([]string{"cluster", "from"}, names[0])
+		names = names[1:]
+	}
+	if len(names) > 0 {
+		document.Put([]string{"cluster", "dump"}, asJSON(names))
 	}
 }
 

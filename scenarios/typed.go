@@ -335,12 +335,13 @@ func (r *Run) Leave(after time.Duration) {
 
 // Save returns a scenario file that replays what was typed so far, exactly. It names its Kubernetes release, so that
 // another default does not change it. savedBy is the version of ksim.
-func (r *Run) Save(savedBy string) ([]byte, error) {
-	return r.SaveWith(savedBy, outside.Recording(r.received))
+// copiedFrom may give the files of CopiedFrom other names, which are relative to the new file.
+func (r *Run) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
+	return r.SaveWith(savedBy, outside.Recording(r.received), copiedFrom...)
 }
 
 // SaveWith is Save with the value of the section clients: a recording, or the name of a file that has it.
-func (r *Run) SaveWith(savedBy, clients string) ([]byte, error) {
+func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
 		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.saveUntil().String()}}
@@ -348,6 +349,7 @@ func (r *Run) SaveWith(savedBy, clients string) ([]byte, error) {
 	if s.Dump == nil { // else the dump decides
 		document.Put([]string{"cluster", "kubernetes"}, s.Release())
 	}
+	s.nameCopied(document, copiedFrom)
 	for _, item := range document.Formed().Pairs {
 		if key := item.Key.Text; key == "cluster" || key == "traffic" {
 			file = append(file, yaml.MapItem{Key: key, Value: item.Value})

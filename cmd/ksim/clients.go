@@ -34,6 +34,7 @@ type clientOptions struct {
 func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
 	in := o.Live(word)
 	o.Save.Check([]cli.Input{in})
+	s.WarnOfLeftOut(in.Scenario)
 	in.Moment.Script, in.Moment.Judged = true, s.Command.Name() == "test"
 	f := o.Open(in)
 	server, err := serve.Listen(f, folder)

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -55,6 +54,7 @@ func (o *shellOptions) Do(s *cli.Streams, args []string) {
 	in := o.Load(append(args, "sandbox")[0])[0]
 	o.Save.Check([]cli.Input{in})
 	o.Transcript.Check([]cli.Input{in})
+	s.WarnOfLeftOut(in.Scenario)
 	typed := o.readSession(s, "", in)
 	in.Moment.Script, in.Moment.At = typed != nil, ptr.Deref(o.At, in.Moment.At)
 	f := o.Open(asTyped(in, typed))
@@ -74,7 +74,13 @@ func (o *shellOptions) Do(s *cli.Streams, args []string) {
 	} else {
 		status = p.Play(typed.Lines())
 	}
-	o.Save.Write(func(w io.Writer) { cli.Got(w.Write(f.Save())) })
+	if o.Save.Path != "" {
+		err := f.SaveOver(o.Save.Path)
+		cli.Refuse(err != nil, "--save: %v", err)
+		if in.Dump != nil { // it needs other files, too
+			s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
+		}
+	}
 	cli.Exit(status, "")
 }
 
@@ -205,6 +211,7 @@ func (o *playOptions) Do(s *cli.Streams, args []string) {
 	}
 	f := o.Play(word)
 	defer f.Close()
+	s.WarnOfLeftOut(f.Scenario)
 	if o.Print && o.Output == "json" {
 		cli.WriteJSON(s.Out, cockpit.Summarize(f))
 		return

@@ -172,6 +172,7 @@ var values = sync.OnceValue(func() *strings.Replacer {
 	return strings.NewReplacer("{faults}", shell.FaultList(), "{text}", size(source.MaxBytes),
 		"{grown}", size(source.MaxGrown), "{values}", fmt.Sprint(source.MaxValues), "{depth}", fmt.Sprint(source.MaxLevels),
 		"{file}", size(files.Most), "{folder}", size(files.MostInAll), "{ratio}", fmt.Sprint(files.Ratio),
+		"{snapshot}", size(files.MostOfSnapshot),
 		"{days}", fmt.Sprint(scenarios.MaxLength.Hours()/24), "{requests}", fmt.Sprint(scenarios.MaxRequests),
 		"{commands}", strings.Join(program.Limits(), "\n"+strings.Repeat(" ", 37)), "{command list}", shell.CommandList(),
 		"{session}", child(fence.Limits{Time: grading.SessionTime, Memory: grading.SessionMemory}),

@@ -33,6 +33,8 @@ func TestScripts(t *testing.T) {
 			"status":   cmdStatus,
 			"timeless": cmdTimeless,
 			"grow":     cmdGrow,
+			"snapshot": cmdSnapshot,
+			"example":  cmdExample,
 		},
 	})
 }

@@ -1,6 +1,6 @@
-// Package dump turns the objects of a real cluster, as kubectl get -o yaml prints them, into a cluster that can be
-// simulated: its Nodes become machines, and everything else lies in etcd before the first machine is switched on, as
-// after a backup was restored. So pods keep their names, their owners and their nodes.
+// Package dump turns the objects of a real cluster, as kubectl get -o yaml prints them or an etcd snapshot holds them,
+// into a cluster that can be simulated: its Nodes become machines, and everything else lies in etcd before the first
+// machine is switched on, as after a backup was restored. So pods keep their names, their owners and their nodes.
 //
 // It leaves out what only the real cluster knows: what its containers do, how busy they are, what its operators and
 // webhooks decide. NotModelled says so, with what it means for the answer.
@@ -13,9 +13,7 @@ package dump
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,16 +32,20 @@ type Dump struct {
 	Objects     int      // that the files hold
 	Pods        int      // of these
 	NotModelled []string // what the simulated cluster does not do as the real one, and what hangs on it
+	LeftOut     []string // what the copy lacks of an etcd snapshot; NotModelled says that, too
 	// Webhooks is a List of the webhook configurations, nil if there are none. They are to be created when the pods run:
 	// the real cluster did not have to start with its webhooks down.
 	Webhooks []byte
 
 	release  *api.Release
-	managed  bool // the files have no Node of a control plane
-	external bool // etcd runs on machines that are no Nodes
+	shift    time.Duration // by which all times are moved
+	snapshot bool          // one of the files is an etcd snapshot
+	managed  bool          // the files have no Node of a control plane
+	external bool          // etcd runs on machines that are no Nodes
 	nodes    []*corev1.Node
 	servers  []string // nodes with a static pod of the API server
 	stored   *store
+	custom   []custom
 	owned    map[types.UID][]*corev1.Pod // by their controllers; none that has ended
 	ready    map[string]bool             // pods that were Ready, as NAMESPACE/NAME
 	restored *spec.Restored
@@ -75,10 +77,15 @@ func Read(files []File, o Options) (*Dump, error) {
 		return nil, err
 	}
 	d := &Dump{Files: files, Objects: len(found), ready: map[string]bool{}}
+	for _, f := range files {
+		if IsSnapshot(f.Data) {
+			d.snapshot, d.LeftOut = true, append(d.LeftOut, leftOutOf(f.Data)...)
+		}
+	}
 	if d.release, err = releaseOf(found, o.Release, notes); err != nil {
 		return nil, err
 	}
-	if d.stored, err = d.decode(found, notes, &o); err != nil {
+	if err := d.decode(found, notes, &o); err != nil {
 		return nil, err
 	}
 	d.Pods = len(each[*corev1.Pod](d.stored))
@@ -88,38 +95,36 @@ func Read(files []File, o Options) (*Dump, error) {
 	if err := d.holdWebhooks(notes); err != nil {
 		return nil, err
 	}
-	d.NotModelled = notes.list()
+	d.NotModelled = append(notes.list(), d.LeftOut...)
 	return d, d.store(o.Each)
 }
 
 // decode makes objects of what the files hold, with all times moved.
-func (d *Dump) decode(found []object, notes *notes, o *Options) (*store, error) {
-	shift := time.Duration(0)
+func (d *Dump) decode(found []object, notes *notes, o *Options) error {
 	if latest := newest(found); !latest.IsZero() && o.Latest.IsZero() {
-		shift = sim.New(0).Wall(0).Sub(latest)
+		d.shift = sim.New(0).Wall(0).Sub(latest)
 	} else if latest.After(o.Latest) {
-		shift = o.Latest.Sub(latest)
+		d.shift = o.Latest.Sub(latest)
 	}
 	objects, errs := make([]api.Object, len(found)), make([]error, len(found))
-	o.Each(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i], shift) })
-	all := newStore()
+	o.Each(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i]) })
+	d.stored = newStore()
+	var unknown []*object
 	for i, obj := range objects {
 		switch {
 		case errs[i] != nil:
-			at := found[i].Metadata
-			return nil, fmt.Errorf("%s %s: %w", strings.ToLower(found[i].Kind),
-				api.Key{Namespace: at.Namespace, Name: at.Name}, errs[i])
+			return found[i].failed(errs[i])
 		case obj == nil:
-			notes.unknown(found[i].APIVersion, found[i].Kind)
+			unknown = append(unknown, &found[i])
 		default:
 			if api.ResourceOf(obj).Namespaced && obj.GetNamespace() == "" {
 				obj.SetNamespace(corev1.NamespaceDefault)
 			}
 			identify(obj)
-			all.add(obj)
+			d.stored.add(obj)
 		}
 	}
-	return all, nil
+	return d.addCustom(unknown, notes)
 }
 
 // newest returns when the last of the objects was made; zero: none of them says.
@@ -133,16 +138,16 @@ func newest(found []object) time.Time {
 }
 
 // decodeOne returns nil for an object of a kind that the release does not know.
-func (d *Dump) decodeOne(o *object, shift time.Duration) (api.Object, error) {
+func (d *Dump) decodeOne(o *object) (api.Object, error) {
 	gvk := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)
+	raw := moved(o.raw, d.shift)
+	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) { // in the stored version
+		obj := resource.New()
+		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
+	}
 	mapping := d.release.Mapping(gvk)
 	if mapping == nil {
 		return nil, nil
-	}
-	raw := moved(o.raw, shift)
-	if gvk == mapping.Resource.GVK {
-		obj := mapping.Resource.New()
-		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
 	}
 	var shape map[string]any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(raw, &shape); err != nil {
@@ -199,5 +204,5 @@ func (d *Dump) store(each func(int, func(int))) error {
 		d.restored.Nodes[node.Name] = &node.Status
 	}
 	d.restored.HostPaths = d.hostPaths()
-	return nil
+	return d.storeCustom()
 }

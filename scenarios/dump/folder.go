@@ -21,8 +21,8 @@ var ofCluster = regexp.MustCompile(
 // stored matches what only an object that an API server has stored has.
 var stored = regexp.MustCompile(`(?m)^\s*["']?uid["']?\s*:`)
 
-// IsState reports whether a file holds the state of a cluster: its nodes, or where its pods run.
-func IsState(data []byte) bool { return ofCluster.Match(data) }
+// IsState reports whether a file holds the state of a cluster: its nodes, where its pods run, or all of its etcd.
+func IsState(data []byte) bool { return IsSnapshot(data) || ofCluster.Match(data) }
 
 // IsStored reports whether an API server has printed the objects of a file. Others are manifests.
 func IsStored(data []byte) bool { return IsState(data) || stored.Match(data) }

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -109,13 +110,23 @@ func (d *Dump) Check() error { return d.Fill(&spec.Cluster{}) }
 // Nodes returns how many nodes there are.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
+// NeedsMachines reports whether the files are an etcd snapshot without Nodes. Any machines can have that state.
+func (d *Dump) NeedsMachines() bool { return d.snapshot && len(d.nodes) == 0 }
+
+// FillState says what the cluster's etcd holds, and which release it runs.
+func (d *Dump) FillState(s *spec.Cluster) { s.Kubernetes, s.Restored = d.release.Name(), d.restored }
+
 // Fill says what the cluster is made of. Errors: it has no machines, or more than can be simulated.
 func (d *Dump) Fill(s *spec.Cluster) error {
+	if d.NeedsMachines() {
+		return errors.New("the etcd snapshot has no Nodes, and no pod that has one")
+	}
 	if len(d.nodes) == 0 {
 		return fmt.Errorf("no Node is in the files, and no pod that has one; want the output of kubectl get " +
 			"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 	}
-	s.Kubernetes, s.Install, s.Topology, s.Restored = d.release.Name(), spec.Kubeadm, spec.Stacked, d.restored
+	d.FillState(s)
+	s.Install, s.Topology = spec.Kubeadm, spec.Stacked
 	s.Placed, s.Workers = map[spec.Role][]spec.Place{}, nil
 	var masters []spec.Place
 	for _, node := range d.nodes {

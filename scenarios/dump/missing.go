@@ -30,7 +30,7 @@ func (d *Dump) complete(notes *notes) {
 			d.completeClass(set.Spec.VolumeClaimTemplates[i].Spec.StorageClassName)
 		}
 	}
-	for _, obj := range d.stored.all {
+	for _, obj := range d.objects() {
 		if name := obj.GetNamespace(); name != "" && d.stored.find(api.Namespaces, "", name) == nil {
 			d.make(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
 				Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},

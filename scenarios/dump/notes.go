@@ -15,16 +15,17 @@ type notes struct{ all []note }
 type note struct {
 	what  string
 	names []string
+	named map[string]bool
 }
 
 // add notes that something holds of a thing, too.
 func (n *notes) add(what, name string) {
 	i := slices.IndexFunc(n.all, func(one note) bool { return one.what == what })
 	if i < 0 {
-		i, n.all = len(n.all), append(n.all, note{what: what})
+		i, n.all = len(n.all), append(n.all, note{what: what, named: map[string]bool{}})
 	}
-	if !slices.Contains(n.all[i].names, name) {
-		n.all[i].names = append(n.all[i].names, name)
+	if one := &n.all[i]; !one.named[name] {
+		one.names, one.named[name] = append(one.names, name), true
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"ksim/scenarios/source"
+	"ksim/sim/api"
 )
 
 // File is a file with objects of a cluster, YAML or JSON.
@@ -25,6 +26,12 @@ type File struct {
 type object struct {
 	head
 	raw []byte
+}
+
+// failed says which object an error is about.
+func (o *object) failed(err error) error {
+	key := api.Key{Namespace: o.Metadata.Namespace, Name: o.Metadata.Name}
+	return fmt.Errorf("%s %s: %w", strings.ToLower(o.Kind), key, err)
 }
 
 // head is what all objects have; items is that of a List.

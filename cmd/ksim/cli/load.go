@@ -175,6 +175,15 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
+// WarnOfLeftOut tells somebody who is about to work on the copy of a cluster which parts of its etcd snapshot it lacks.
+func (s *Streams) WarnOfLeftOut(scenario *scenarios.Scenario) {
+	if scenario.Dump != nil {
+		for _, note := range scenario.Dump.LeftOut {
+			s.Note("warning: %s", note)
+		}
+	}
+}
+
 // paramsOf reads param=value. A topology may be a file: then its section cluster is the value.
 func paramsOf(set []string) (params []scenarios.Param) {
 	for _, setting := range set {

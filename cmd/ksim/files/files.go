@@ -1,5 +1,5 @@
 // Package files reads files, folders and archives as strangers hand them in: packed with gzip or not, in UTF-8 or
-// UTF-16. And it writes files.
+// UTF-16. Of an etcd snapshot it reads the Kubernetes objects. And it writes files.
 //
 // What always holds: a small file costs little. Nothing is read beyond a limit, and a packed file that unpacks to far
 // more than a text would is refused after a few MiB. A file is written as a whole, or what was there before stays.
@@ -27,6 +27,7 @@ import (
 
 	"ksim/scenarios/dump"
 	"ksim/scenarios/source"
+	"ksim/sim/raft/dbfile"
 )
 
 // Replace writes a file. If that fails, for example because the disk is full, an older file of that name stays as it
@@ -113,6 +114,9 @@ const (
 	// MostInAll is how many bytes are read of the files of a folder or an archive; chosen: support bundles of large
 	// clusters have less in YAML and JSON.
 	MostInAll = 1 << 30
+	// MostOfSnapshot is the size of the largest etcd snapshot that is read: the largest quota that etcd's documentation
+	// suggests. Most of such a file is history and free pages, which are not kept in memory.
+	MostOfSnapshot = 8 << 30
 	// Ratio is how many times larger than the packed file a text may be. chosen: names and UIDs differ, so the objects of
 	// a cluster stay below 100; gzip can pack a thousand equal bytes into one.
 	Ratio = 250
@@ -152,14 +156,18 @@ func In(folder fs.FS, name string, most int64) ([]byte, error) {
 		return objects(folder)
 	case !info.Mode().IsRegular():
 		return nil, errors.New("not an ordinary file")
-	case info.Size() > most:
-		return nil, tooLong(info.Size(), most)
 	}
 	from, err := folder.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close()
+	if file, ok := from.(io.ReaderAt); ok && dbfile.Is(file) {
+		return fromSnapshot(file, info.Size(), most)
+	}
+	if info.Size() > most {
+		return nil, tooLong(info.Size(), most)
+	}
 	return Text(from, most)
 }
 
@@ -171,7 +179,7 @@ func tooLong(size, most int64) error {
 var archives = map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2", "\x28\xb5\x2f\xfd": "zstd"}
 
 // Text reads a text up to a limit in bytes. gzip may have packed it; of an archive of tar it reads the files with
-// Kubernetes objects.
+// Kubernetes objects, and of an etcd snapshot its objects.
 func Text(from io.Reader, most int64) ([]byte, error) {
 	text := bufio.NewReader(from)
 	if begin, _ := text.Peek(2); string(begin) == "\x1f\x8b" { // of gzip
@@ -194,6 +202,9 @@ func Text(from io.Reader, most int64) ([]byte, error) {
 	data, err := upTo(text, most)
 	if err != nil {
 		return nil, err
+	}
+	if file := bytes.NewReader(data); dbfile.Is(file) {
+		return fromSnapshot(file, file.Size(), most)
 	}
 	// PowerShell writes the output of commands to files in UTF-16.
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {

@@ -126,9 +126,28 @@ func (q *Question) Explain(w io.Writer, style story.Style) {
 // Replay is the command that plays a saved session again.
 func (s *Session) Replay(file string) string {
 	if s.Drill == nil {
+		if _, outside := s.copiedFrom(file); len(outside) > 0 {
+			return fmt.Sprintf("cp %s %s && ksim run %s", strings.Join(outside, " "), printable.Quoted(filepath.Dir(file)),
+				printable.Quoted(file))
+		}
 		return "ksim run " + printable.Quoted(file)
 	}
 	return "ksim drill " + s.word() + " --session " + printable.Quoted(file)
+}
+
+// copiedFrom returns how a scenario in a file names the files that the cluster is a copy of. A scenario cannot name
+// those outside its folder: these are returned for a command line, because the user has to copy them.
+func (s *Session) copiedFrom(file string) (names, outside []string) {
+	folder, _ := filepath.Abs(filepath.Dir(file)) // without a working directory, all files count as outside
+	for _, path := range s.Scenario.CopiedFrom() {
+		whole, _ := filepath.Abs(path)
+		name, err := filepath.Rel(folder, whole)
+		if err != nil || !filepath.IsLocal(name) {
+			name, outside = filepath.Base(path), append(outside, printable.Quoted(path))
+		}
+		names = append(names, filepath.ToSlash(name))
+	}
+	return names, outside
 }
 
 // word is what the user calls the scenario, without a time.

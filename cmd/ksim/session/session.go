@@ -104,7 +104,7 @@ func Replayed(scenario *scenarios.Scenario, options Options) (*scenarios.Scenari
 		return nil, err
 	}
 	defer s.Close()
-	return scenarios.Parse(scenarios.Source{Name: scenario.Name, Data: s.Save()})
+	return scenarios.Parse(scenarios.Source{Name: scenario.Name, Data: s.Save(), Dump: scenario.Dump})
 }
 
 // Close ends all runs.
@@ -301,14 +301,15 @@ func (s *Session) SaveOver(path string) error { return s.write(path, files.Repla
 // write saves the session. If real clients have done more than a scenario may hold, that goes into a file beside it.
 func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
 	text, recording := []byte(nil), outside.Recording(s.Received())
+	copiedFrom, _ := s.copiedFrom(path)
 	if len(recording) < source.MaxBytes/2 {
-		text = s.Save()
+		text = s.Save(copiedFrom...)
 	} else {
 		beside := strings.TrimSuffix(path, filepath.Ext(path)) + ".clients.jsonl"
 		if err := write(beside, []byte(recording)); err != nil {
 			return fmt.Errorf("%s: %s", beside, files.Reason(err))
 		}
-		text, err = s.run.SaveWith(SavedBy(), filepath.Base(beside))
+		text, err = s.run.SaveWith(SavedBy(), filepath.Base(beside), copiedFrom...)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
@@ -430,8 +431,8 @@ func (r *Run) Coming() []scenarios.Step {
 func (r *Run) LeftBehind() []scenarios.Step { return r.run.LeftBehind() }
 
 // Save returns a scenario that replays the run, or the session of a drill.
-func (r *Run) Save() []byte {
-	save := func() ([]byte, error) { return r.run.Save(SavedBy()) }
+func (r *Run) Save(copiedFrom ...string) []byte {
+	save := func() ([]byte, error) { return r.run.Save(SavedBy(), copiedFrom...) }
 	if r.Drill != nil {
 		typed := r.Drill.Played.Typed()
 		typed.SavedBy = SavedBy()

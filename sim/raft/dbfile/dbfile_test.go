@@ -93,7 +93,7 @@ func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
 		}
 		file, err := os.ReadFile(db.Path())
 		require.NoError(t, err)
-		require.True(t, Begins(file))
+		require.True(t, Is(bytes.NewReader(file)))
 		found, err := changes(file)
 		require.NoError(t, err)
 		require.Equal(t, want, found)

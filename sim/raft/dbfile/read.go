@@ -10,9 +10,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Begins reports whether a file begins as a database does. It looks at the first 20 bytes.
-func Begins(file []byte) bool {
-	return len(file) >= pageHeaderSize+4 && decode[uint32](file[pageHeaderSize:]) == magic
+// Is reports whether a file begins as a database does.
+func Is(file io.ReaderAt) bool {
+	var b [4]byte
+	n, _ := file.ReadAt(b[:], pageHeaderSize) // a shorter file is none
+	return n == len(b) && binary.LittleEndian.Uint32(b[:]) == magic
 }
 
 // Change is a version of a key.

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"os"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/testscript"
+	"sigs.k8s.io/yaml"
+
+	"ksim/sim"
+	"ksim/sim/raft"
+	"ksim/sim/raft/dbfile"
+)
+
+// cmdSnapshot writes an etcd snapshot whose keys and values are the lines of a file: snapshot keys.txt out.db. Values
+// in YAML are stored as JSON.
+func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
+	db := raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
+		for line := range strings.Lines(ts.ReadFile(args[0])) {
+			key, text, _ := strings.Cut(line, " ")
+			value, err := []byte(text), error(nil)
+			if text[0] == '{' {
+				value, err = yaml.YAMLToJSON(value)
+			}
+			if ts.Check(err); !yield(key, value) {
+				return
+			}
+		}
+	})
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), dbfile.Write(db), 0o644))
+}
+
+// cmdExample copies the first scenario of a document into a file: example whatif.md out.yaml.
+func cmdExample(ts *testscript.TestScript, _ bool, args []string) {
+	page, err := os.ReadFile("../../docs/" + args[0])
+	ts.Check(err)
+	_, text, _ := strings.Cut(string(page), "```yaml\nksim: 1\n")
+	text, _, _ = strings.Cut(text, "```")
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte("ksim: 1\n"+text), 0o644))
+}
