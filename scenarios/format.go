@@ -27,7 +27,7 @@ type Scenario struct {
 	Files     Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
 	Traffic   []Traffic      `yaml:"traffic" doc:"black-box probes"`
 	Steps     []Step         `yaml:"steps" doc:"commands, and when they run"`
-	Clients   string         `yaml:"clients" doc:"in a saved session: what real clients did, as JSON lines, or a path beside it"`
+	Clients   string         `yaml:"clients" doc:"of a saved session: what real clients did, as JSON lines or a path"`
 	Notes     []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
 	Expect    []Expectation  `yaml:"expect" doc:"what must hold"`
 	Questions []Question     `yaml:"questions" doc:"for ksim learn"`

@@ -224,7 +224,8 @@ func commandLimits() fence.Limits {
 // fenced runs a command in a child process within limits if it reads files, which strangers may have written. Built-in
 // scenarios need none, grade has processes of its own, and a person at a prompt can end what takes too long.
 func fenced(s *cli.Streams, c *cobra.Command, args []string) {
-	if s.Stdout == nil || fence.Inside() || slices.Contains([]string{grading.Worker, "grade", "play", "serve", "test"}, c.Name()) {
+	unfenced := []string{grading.Worker, "grade", "play", "serve", "test"}
+	if s.Stdout == nil || fence.Inside() || slices.Contains(unfenced, c.Name()) {
 		return
 	}
 	files := filesOf(s, c, args)
