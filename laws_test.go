@@ -43,7 +43,7 @@ var exceptions = []exception{
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"sim/hardware", "package-size", "", 22, "a data centre: machines, disks, the network, and who looks after them"},
 	{"sim/api", "package-size", "", 18, "what all parts know of the API: resources, codec, writes, releases, requests"},
-	{"sim/raft", "package-size", "", 37, "etcd is one program: the loop, the peers, the front, the client"},
+	{"sim/raft", "package-size", "", 38, "etcd is one program: the loop, the peers, the front, the client"},
 	{"sim/controlplane/apiserver", "package-size", "", 43, "one program, whose verbs, caches and hooks share its storage"},
 	{"sim/cluster", "package-size", "", 21, "what an installation puts on machines, part by part, and what the world does to them"},
 	{"sim/controlplane/controllers", "package-size", "", 66, "a file for each controller, or each file of a large one"},

@@ -20,6 +20,7 @@ type Connection struct {
 	calls   []*Call     // that have not ended, oldest first
 	began   sim.EventID // the first request of its latest Change
 	changed sim.Time    // when it has last changed something
+	silent  bool        // the server has accepted the connection, but does not serve yet
 }
 
 func (cs *Clients) connect(m *Message) {
@@ -27,14 +28,14 @@ func (cs *Clients) connect(m *Message) {
 	cs.open = append(cs.open, c)
 	c.Process = cs.machine.Visit("client", func(p *hardware.Process) {
 		p.Dial(m.Address, sim.Forever, func(conn *hardware.Conn, err error) {
-			if cs.Peer != nil {
-				cs.Peer.Connected(c.Number, err)
-			}
 			if c.Conn = conn; err != nil {
+				c.connected(err)
 				c.close()
 				return
 			}
-			c.handle = cs.protocols[m.API](c)
+			if c.handle = cs.protocols[m.API](c); !c.silent {
+				c.connected(nil)
+			}
 		})
 	})
 	if !c.Process.Alive() { // the administrator's machine is off
@@ -42,6 +43,23 @@ func (cs *Clients) connect(m *Message) {
 		return
 	}
 	c.Process.Scope().OnKill(func() { c.Lost(hardware.ErrReset) })
+}
+
+func (c *Connection) connected(err error) {
+	if peer := c.clients.Peer; peer != nil {
+		peer.Connected(c.Number, err)
+	}
+}
+
+// AwaitGreeting lets a Protocol hold up the client's handshake until it calls greeted. Meanwhile a client with several
+// endpoints uses the others.
+func (c *Connection) AwaitGreeting() (greeted func()) {
+	c.silent = true
+	return func() {
+		if c.silent = false; c.handle != nil { // otherwise the greeting has overtaken the end of the dial
+			c.connected(nil)
+		}
+	}
 }
 
 // Lost tells the client that the simulated connection has ended, and ends all its calls.
@@ -65,7 +83,7 @@ func (c *Connection) close() bool {
 }
 
 func (c *Connection) begin(m *Message) {
-	if c.handle == nil { // only a file that was written by hand sends before it is connected
+	if c.handle == nil || c.silent { // only a file that was written by hand sends before it is connected
 		return
 	}
 	call := &Call{Message: m, connection: c, scope: c.Process.Scope().Child("call")}
@@ -161,6 +179,15 @@ func (c *Call) Write(data []byte) {
 	if peer := c.peer(); peer != nil {
 		peer.Write(c.Connection, c.Call, data)
 	}
+}
+
+// RealURL returns the URL at which a real client reaches a simulated one; if there is none, the simulated one. The
+// result differs from session to session, so it may only go into an answer.
+func (c *Call) RealURL(simulated string) string {
+	if translate := c.connection.clients.RealURL; translate != nil {
+		return translate(simulated)
+	}
+	return simulated
 }
 
 // Client names the program that asks, by the beginning of its User-Agent: kubectl, helm.

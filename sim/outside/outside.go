@@ -39,6 +39,10 @@ const (
 	Etcd       = "etcd"
 )
 
+// CommonName is the name in the certificate of real clients. If etcd has authentication on, it is the user of a client
+// that sends no token.
+const CommonName = "kubernetes-admin"
+
 // Message is one action of a client.
 type Message struct {
 	At         time.Duration // since the start of the run
@@ -90,8 +94,11 @@ type Protocol func(c *Connection) Handler
 // Clients are the real clients of one run.
 type Clients struct {
 	// Peer gets the answers; nil: nobody does, as in a replay.
-	Peer      Peer
-	Changes   []Change // oldest first
+	Peer    Peer
+	Changes []Change // oldest first
+	// RealURL turns a simulated URL into one that real clients can reach. Only answers use it. It may be nil.
+	RealURL func(simulated string) string
+
 	machine   *hardware.Machine
 	protocols map[string]Protocol
 	open      []*Connection // oldest first
@@ -129,7 +136,7 @@ func (cs *Clients) Open() []*Connection { return cs.open }
 // Waiting reports whether a client waits: for a connection, for an answer, or for a change of one object.
 func (cs *Clients) Waiting() (forAnswer, forChange bool) {
 	for _, c := range cs.open {
-		forAnswer = forAnswer || c.Conn == nil
+		forAnswer = forAnswer || c.Conn == nil || c.silent
 		for _, call := range c.calls {
 			forAnswer, forChange = forAnswer || call.Waits == ForAnswer, forChange || call.Waits == ForChange
 		}

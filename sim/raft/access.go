@@ -32,13 +32,14 @@ const (
 // claim is what a client says of itself, to each member before the first request that it holds for. It never changes:
 // another one takes its place.
 type claim struct {
-	token      uint64 // that Authenticate has given; 0: none
-	commonName string // of its certificate
+	token         uint64 // that Authenticate has given; 0: none
+	commonName    string // of its certificate
+	requireLeader bool
 }
 
 // who returns on whose behalf a request is made (AuthInfoFromCtx). Errors: ErrInvalidAuthToken.
 func (a *access) who(call *serverCall) (identity, error) {
-	from := call.conn.from
+	from := call.from
 	switch {
 	case !a.enabled || from == nil:
 		return identity{}, nil
@@ -59,8 +60,8 @@ func (a *access) who(call *serverCall) (identity, error) {
 // enter checks what is checked before a request goes anywhere, and reports whether it may go on.
 func (a *access) enter(call *serverCall, request any) bool {
 	login, ok := request.(*AuthRequest)
-	loggingIn := ok && login.Method == Authenticate                                         // which needs no token
-	if from := call.conn.from; from != nil && from.token > a.server.applied && !loggingIn { // not heard of here, yet
+	loggingIn := ok && login.Method == Authenticate                                    // which needs no token
+	if from := call.from; from != nil && from.token > a.server.applied && !loggingIn { // not heard of here, yet
 		a.server.reads.linearizable(readerFunc(func(err error) {
 			if err != nil {
 				call.answer(nil, err)
@@ -96,7 +97,7 @@ func (a *access) door(who identity, request any) error {
 	}
 	switch r := request.(type) {
 	case *CompactionRequest, *DefragmentRequest, *SnapshotRequest, *HashKVRequest, *MoveLeaderRequest, *MemberAddRequest,
-		*MemberRemoveRequest, *MemberUpdateRequest, *MemberPromoteRequest:
+		*MemberRemoveRequest, *MemberUpdateRequest, *MemberPromoteRequest, *HashRequest, *DowngradeRequest:
 		return a.admin(who)
 	case *AlarmRequest:
 		if r.Action != AlarmGet {

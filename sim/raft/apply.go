@@ -2,6 +2,7 @@ package raft
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,6 +90,12 @@ func (s *Server) applyFor(who identity, request any, wanted bool) outcome {
 	if s.access.enabled {
 		if err := s.access.allows(who, request); err != nil {
 			return outcome{nil, err}
+		}
+	}
+	if s.hasAlarm(AlarmCorrupt) { // etcdserver/apply/corrupt.go
+		switch request.(type) {
+		case *PutRequest, *DeleteRangeRequest, *TxnRequest, *CompactionRequest, *LeaseGrantRequest, *LeaseRevokeRequest:
+			return outcome{nil, ErrCorrupt}
 		}
 	}
 	return s.applyRequest(request, wanted)
@@ -228,12 +235,9 @@ func (s *Server) applyAlarm(r *AlarmRequest) outcome {
 		if r.Alarm == AlarmNone {
 			break
 		}
-		for _, other := range s.alarms {
-			if other == a {
-				return outcome{response, nil}
-			}
+		if response.Alarms = []AlarmMember{a}; slices.Contains(s.alarms, a) {
+			break
 		}
-		response.Alarms = []AlarmMember{a}
 		s.alarms, s.alarmed = append(s.alarms, a), s.kernel.Cause()
 		s.store.Touch()
 		if s.log.minor < 6 {
@@ -310,7 +314,7 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	id := cc.NodeID
 	if s.cluster.removed[id] {
-		return errRemovedID
+		return ErrMemberNotFound
 	}
 	switch cc.Type {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:

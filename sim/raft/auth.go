@@ -124,7 +124,10 @@ func (s *authStore) checkPassword(name, password string) error {
 		return ErrAuthNotEnabled
 	}
 	i, known := s.user(name)
-	if !known || s.users[i].noPassword || !bytes.Equal(s.users[i].hash, hashPassword(password)) {
+	if known && s.users[i].noPassword {
+		return &Error{Unknown, "auth: authentication failed, password was given for no password user", false}
+	}
+	if !known || !bytes.Equal(s.users[i].hash, hashPassword(password)) {
 		return ErrAuthFailed
 	}
 	return nil

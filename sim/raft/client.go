@@ -57,7 +57,7 @@ func (c *Client) authenticate(within time.Duration, done func(error)) {
 	request := &AuthRequest{Method: Authenticate, User: c.config.User, Password: c.config.Password}
 	start(c, request, within, func(r *AuthResponse, err error) {
 		if err == nil {
-			c.claim = &claim{r.Token, c.config.CommonName}
+			c.claim = &claim{token: r.Token, commonName: c.config.CommonName}
 		} else if err == ErrAuthNotEnabled {
 			err = nil
 		}

@@ -246,7 +246,7 @@ func TestHealthEndpoints(t *testing.T) {
 	g.members[1].Signal(hardware.SIGKILL)
 	g.members[2].Signal(hardware.SIGKILL)
 	g.run(5 * time.Second)
-	assert.Equal(t, `503 {"health":"false","reason":"RAFT NO LEADER"}`, get("/health"))
+	assert.Equal(t, `503 {"health":"false","reason":"RAFT NO LEADER"}`+"\n", get("/health"))
 	assert.Equal(t, `200 {"health":"true","reason":""}`, get("/health?exclude=NOSPACE&serializable=true"))
 	assert.Equal(t, "200 ok\n", get("/livez"))
 	assert.Contains(t, get("/readyz"), "503 ")

@@ -58,7 +58,6 @@ const (
 	dialBase          = time.Second            // of the dial time-out between members; the election time-out is added
 	snapshotBandwidth = 100 << 20              // bytes a second. chosen: a gigabit network
 	leaseExpireEvery  = 500 * time.Millisecond // lessor.runLoop
-	watchSyncEvery    = 100 * time.Millisecond // watchableStore.syncWatchersLoop
 	maxNoLeaderCount  = 3                      // v3rpc.maxNoLeaderCnt
 	maxInflightMsgs   = 512                    // etcdserver/raft.go
 	maxSizePerMessage = 1 << 20                // 1 MiB: etcdserver/bootstrap.go

@@ -33,24 +33,47 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 			return
 		}
 	}
-	switch {
+	switch checks := s.checksAt(at); {
 	case at == "/version":
-		done(&HealthResponse{200, fmt.Sprintf(`{"etcdserver":%q,"etcdcluster":%q,"storage":%q}`, s.config.Version,
-			s.cluster.version, storageVersion(s.config.Version))})
+		storage := ""
+		if s.config.minor() >= 6 {
+			storage = fmt.Sprintf(`,"storage":%q`, storageVersion(s.config.Version))
+		}
+		done(&HealthResponse{200, fmt.Sprintf(`{"etcdserver":%q,"etcdcluster":%q%s}`, s.config.Version,
+			s.cluster.version, storage)})
 	case at == "/health":
 		s.oldHealth(values, done)
-	case at == "/livez" && s.livez:
-		(&healthRun{server: s, path: at, query: values, checks: livezChecks[:], done: done}).next()
-	case at == "/readyz" && s.livez:
-		(&healthRun{server: s, path: at, query: values, checks: readyzChecks[:], done: done}).next()
+	case checks != nil:
+		(&healthRun{server: s, path: at, query: values, checks: checks, done: done}).next()
 	default:
 		done(&HealthResponse{404, "404 page not found\n"})
 	}
 }
 
+// checksAt returns the checks of /livez or /readyz, or the one that a path beneath them names; nil: there is none.
+func (s *Server) checksAt(path string) (checks []healthCheck) {
+	endpoint, name, one := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	switch {
+	case s.livez && endpoint == "livez":
+		checks = livezChecks[:]
+	case s.livez && endpoint == "readyz":
+		checks = readyzChecks[:]
+	}
+	if !one {
+		return checks
+	}
+	if i := slices.IndexFunc(checks, func(c healthCheck) bool { return c.name == name }); i >= 0 {
+		return checks[i : i+1]
+	}
+	return nil
+}
+
 // hasLivez reports whether an etcd version has /livez and /readyz: from 3.4.29 and 3.5.11 on.
-func hasLivez(version string) bool {
-	return atLeast(version, 4, 29) && (atLeast(version, 5, 11) || !atLeast(version, 5, 0))
+func hasLivez(version string) bool { return since(version, 29, 11) }
+
+// since reports whether a version of etcd has a change that came with 3.4.patch4 and 3.5.patch5.
+func since(version string, patch4, patch5 int) bool {
+	return atLeast(version, 4, patch4) && (atLeast(version, 5, patch5) || !atLeast(version, 5, 0))
 }
 
 // atLeast reports whether a version of etcd is 3.minor.patch or later.
@@ -83,7 +106,7 @@ func (s *Server) oldHealth(query url.Values, done func(*HealthResponse)) {
 }
 
 func unhealthy(reason string) *HealthResponse {
-	return &HealthResponse{503, fmt.Sprintf(`{"health":"false","reason":%q}`, reason)}
+	return &HealthResponse{503, fmt.Sprintf(`{"health":"false","reason":%q}`, reason) + "\n"}
 }
 
 // healthCheck is one of the things that an endpoint looks at. run calls r.result once, now or later.
@@ -164,7 +187,7 @@ func (r *healthRun) caughtUp(err error) {
 	}
 }
 
-// answer words the results as Kubernetes' endpoints do.
+// answer words the results.
 func (r *healthRun) answer() *HealthResponse {
 	failed := slices.ContainsFunc(r.results[:], func(err error) bool { return err != nil })
 	if r.path == "" {
@@ -181,7 +204,6 @@ func (r *healthRun) answer() *HealthResponse {
 	for i, check := range r.checks {
 		switch err := r.results[i]; {
 		case slices.Contains(r.query["exclude"], check.name):
-			fmt.Fprintf(&text, "[+]%s excluded: ok\n", check.name)
 		case err != nil:
 			fmt.Fprintf(&text, "[-]%s failed: %s\n", check.name, err)
 		default:
@@ -189,7 +211,7 @@ func (r *healthRun) answer() *HealthResponse {
 		}
 	}
 	if failed {
-		return &HealthResponse{503, text.String() + r.path[1:] + " check failed\n"}
+		return &HealthResponse{503, text.String() + "\n"}
 	}
-	return &HealthResponse{200, text.String() + r.path[1:] + " check passed\n"}
+	return &HealthResponse{200, text.String() + "ok\n"}
 }

@@ -25,6 +25,13 @@ func (s *Server) maintain(call *serverCall, request any) {
 	case *HashKVRequest:
 		hash, at, err := s.store.HashKV(r.Revision)
 		call.answer(&HashKVResponse{s.header(), hash, compactedAt(s.store), at}, storeError(err))
+	case *HashRequest:
+		call.answer(&HashResponse{s.header(), s.database().Hash()}, nil)
+	case *DowngradeRequest:
+		s.reads.linearizable(readerFunc(func(err error) {
+			version := strings.TrimSuffix(s.cluster.version, ".0")
+			call.answer(&DowngradeResponse{s.header(), version}, firstError(err, s.checkDowngrade(r)))
+		}))
 	case *AlarmRequest:
 		s.propose(r, call) // also to list them
 	case *AuthRequest:
@@ -60,6 +67,31 @@ func (s *Server) maintain(call *serverCall, request any) {
 	default:
 		call.answer(nil, &Error{Unimplemented, "unknown method", false})
 	}
+}
+
+// checkDowngrade allows a downgrade only to the minor release before the cluster's (etcdserver/version/manager.go,
+// v3.6). No downgrade is ever under way, because enabling one is not modelled.
+func (s *Server) checkDowngrade(r *DowngradeRequest) error {
+	switch {
+	case r.Action == DowngradeCancel && s.config.minor() < 6:
+		return etcdError(FailedPrecondition, "no inflight downgrade job")
+	case r.Action == DowngradeCancel:
+		return nil // the member only logs that there is none
+	}
+	var major, minor, patch, current int
+	if n, _ := fmt.Sscanf(r.Version+".0", "%d.%d.%d", &major, &minor, &patch); n != 3 {
+		return etcdError(InvalidArgument, "wrong downgrade target version format")
+	}
+	if n, _ := fmt.Sscanf(s.cluster.version, "3.%d", &current); n != 1 {
+		return etcdError(FailedPrecondition, "cluster version not found during downgrade")
+	}
+	switch {
+	case major != 3 || minor != current-1:
+		return etcdError(InvalidArgument, "invalid downgrade target version")
+	case r.Action == DowngradeEnable:
+		return &Error{Unimplemented, "ksim does not model enabling a downgrade", false}
+	}
+	return nil
 }
 
 // compactedAt is the revision up to which a store is compacted; -1: never (mvcc.store.compactMainRev).

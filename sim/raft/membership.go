@@ -187,7 +187,7 @@ func (c *membership) readyToPromote(id uint64) bool {
 // checkAdd returns what speaks against adding a member (ValidateConfigurationChange).
 func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	if c.removed[m.ID] {
-		return errRemovedID
+		return ErrMemberNotFound
 	}
 	if c.members.find(m.ID) != nil {
 		return ErrMemberExist
@@ -208,8 +208,6 @@ func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	}
 	return nil
 }
-
-var errRemovedID = &Error{Unknown, "membership: ID removed", false}
 
 // assignIDs takes names' IDs from an existing cluster by their peer URLs (ValidateClusterAndAssignIDs).
 func assignIDs(local map[string][]string, existing *membership) (*membership, error) {

@@ -41,6 +41,7 @@ type serverCall struct {
 	conn    *clientConn
 	id      uint64
 	request any
+	from    *claim // what the client said of itself when it sent the request; nil: nothing
 	began   sim.Time
 	watch   *watchStream
 	done    bool
@@ -59,10 +60,15 @@ func (fn answerFunc) answer(response any, err error) { fn(response, err) }
 
 // Frames between client and member.
 type (
-	settings      struct{ security } // the member serves
-	clientHello   struct{}           // sent by clients with credentials
-	notGRPC       struct{}           // the answer of a port that is no client port
-	goAway        struct{}           // send no new requests on this connection
+	// settings say that the member serves.
+	settings struct {
+		security
+		version         string
+		maxRequestBytes int
+	}
+	clientHello   struct{} // sent by clients with credentials
+	notGRPC       struct{} // the answer of a port that is no client port
+	goAway        struct{} // send no new requests on this connection
 	clientPing    struct{}
 	clientPong    struct{}
 	clientRequest struct {
@@ -109,7 +115,8 @@ func (v *serving) accept(c *hardware.Conn) {
 
 // open lets clients in.
 func (v *serving) open() {
-	v.ready, v.settings = true, &settings{v.server.readSecurity()}
+	s := v.server
+	v.ready, v.settings = true, &settings{s.readSecurity(), s.config.Version, s.config.MaxRequestBytes}
 	for _, cc := range v.conns {
 		cc.conn.Send(v.settings)
 	}
@@ -174,6 +181,7 @@ func (cc *clientConn) receive(msg any) {
 	case *clientRequest:
 		call := cc.serving.calls.Take()
 		call.conn, call.id, call.request, call.began = cc, m.id, m.request, cc.serving.server.kernel.Now()
+		call.from = cc.from
 		cc.calls = append(cc.calls, call)
 		cc.serving.server.dispatch(call, m.request)
 	case *claim:
@@ -257,6 +265,11 @@ func (s *Server) dispatch(call *serverCall, request any) {
 		call.answer(nil, ErrNotSupportedForLearner)
 		return
 	}
+	if s.lead == 0 && call.requiresLeader() {
+		s.kernel.Because(s.leaderless)
+		call.answer(nil, ErrNoLeader)
+		return
+	}
 	if s.access.enabled && !s.access.enter(call, request) {
 		return
 	}
@@ -288,9 +301,19 @@ func (s *Server) dispatch(call *serverCall, request any) {
 		call.answer(response, nil)
 	case *WatchRequest:
 		s.watches.open(call, r)
+	case *StreamRequest:
+		s.watches.add(call, &WatchRequest{})
+	case *WatchStateRequest:
+		call.answer(s.watches.state(call.conn, r), nil)
 	default:
 		s.maintain(call, request)
 	}
+}
+
+// requiresLeader reports whether the client has asked with clientv3.WithRequireLeader.
+func (c *serverCall) requiresLeader() bool {
+	r, watches := c.request.(*WatchRequest)
+	return watches && r.RequireLeader || c.from != nil && c.from.requireLeader
 }
 
 // servedByLearner reports whether a learner, too, answers the request (isRPCSupportedForLearner).
@@ -298,7 +321,7 @@ func servedByLearner(request any) bool {
 	switch r := request.(type) {
 	case *RangeRequest:
 		return r.Serializable
-	case *StatusRequest, *HealthRequest:
+	case *StatusRequest, *SnapshotRequest, *HealthRequest:
 		return true
 	}
 	return false

@@ -185,6 +185,15 @@ type HashKVResponse struct {
 	HashRevision    int64
 }
 
+// HashRequest asks for a hash over the member's whole database.
+type HashRequest struct{}
+
+// HashResponse is the answer to a HashRequest.
+type HashResponse struct {
+	Header ResponseHeader
+	Hash   uint32
+}
+
 // LeaseGrantRequest makes a lease of TTL seconds; ID 0 lets etcd choose.
 type LeaseGrantRequest struct{ TTL, ID int64 }
 
@@ -390,6 +399,28 @@ type SnapshotRequest struct{}
 type SnapshotResponse struct {
 	Header  ResponseHeader
 	Content *Database
+	Version string
+}
+
+// DowngradeAction is what a DowngradeRequest does.
+type DowngradeAction uint8
+
+// The actions.
+const (
+	DowngradeValidate DowngradeAction = iota
+	DowngradeEnable
+	DowngradeCancel
+)
+
+// DowngradeRequest is about a downgrade of the cluster to a version, such as 3.5.
+type DowngradeRequest struct {
+	Action  DowngradeAction
+	Version string
+}
+
+// DowngradeResponse is the answer to a DowngradeRequest; it has the cluster's version.
+type DowngradeResponse struct {
+	Header  ResponseHeader
 	Version string
 }
 

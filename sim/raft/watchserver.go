@@ -1,7 +1,9 @@
 package raft
 
 import (
+	"bytes"
 	"slices"
+	"time"
 
 	"ksim/sim"
 	"ksim/sim/raft/mvcc"
@@ -10,7 +12,8 @@ import (
 // watchServer has the watches of a member's clients.
 //
 // Models etcd's watch server and its stream interceptor (server/etcdserver/api/v3rpc/watch.go and interceptor.go,
-// v3.6). Leaves out: several watches on one stream (each is one of its own), fragments, slow watchers.
+// v3.6). Each watch is a call of its own; etcdapi joins those of a real client in one stream. Leaves out: slow
+// watchers.
 type watchServer struct {
 	server   *Server
 	streams  []*watchStream
@@ -31,24 +34,15 @@ type watchStream struct {
 
 func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	s := w.server
-	if r.RequireLeader && s.lead == 0 {
-		s.kernel.Because(s.leaderless)
-		call.answer(nil, ErrNoLeader)
-		return
-	}
 	if len(r.Key) == 0 { // \x00 is the smallest key
 		r.Key = []byte{0}
 	}
-	if s.access.enabled { // it is looked at once: watches that are open go on, whatever is changed
-		if err := s.access.allowsCall(call); err != nil {
-			call.stream(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: Status(err)})
-			call.answer(nil, nil)
-			return
-		}
+	if reason := w.refusal(call, r); reason != "" {
+		call.stream(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: reason})
+		call.answer(nil, nil)
+		return
 	}
-	stream := &watchStream{server: w, call: call, request: r}
-	call.watch = stream
-	w.streams = append(w.streams, stream)
+	stream := w.add(call, r)
 	call.stream(WatchResponse{Header: s.header(), Created: true})
 	stream.watcher = s.store.Watch(mvcc.WatchOptions{Key: r.Key, End: r.RangeEnd, Start: r.StartRevision, PrevKV: r.PrevKv,
 		NoPut: r.NoPut, NoDelete: r.NoDelete, Deliver: stream.deliver, Compacted: stream.compacted})
@@ -56,6 +50,44 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	if r.ProgressNotify {
 		w.scheduleProgress()
 	}
+}
+
+// refusal returns why a watch is not opened; "": it is.
+func (w *watchServer) refusal(call *serverCall, r *WatchRequest) string {
+	if r.StartRevision < 0 {
+		return ErrCompacted.Text
+	}
+	if access := &w.server.access; access.enabled { // it is looked at once: open watches go on, whatever is changed
+		if err := access.allowsCall(call); err != nil {
+			return Status(err)
+		}
+	}
+	if end := lastKey(r.Key, r.RangeEnd); end != nil && bytes.Compare(r.Key, end) >= 0 {
+		return "mvcc: watcher range is empty"
+	}
+	return ""
+}
+
+// add keeps a call open, until the client gives it up or the monitor ends it.
+func (w *watchServer) add(call *serverCall, r *WatchRequest) *watchStream {
+	call.watch = &watchStream{server: w, call: call, request: r}
+	w.streams = append(w.streams, call.watch)
+	return call.watch
+}
+
+// state answers a request for the progress of one stream's watches (mvcc.watchableStore.progressIfSync). Before 3.4.25
+// and 3.5.8, a member reported its revision even if the watches had not reached it.
+func (w *watchServer) state(conn *clientConn, r *WatchStateRequest) *WatchStateResponse {
+	s := w.server
+	synced := 0
+	for _, call := range conn.calls {
+		if x := call.watch; slices.Contains(r.Watches, call.id) && x != nil && x.watcher != nil && x.watcher.Synced() &&
+			x.request.StartRevision <= s.store.Revision() {
+			synced++
+		}
+	}
+	waits := since(s.config.Version, 25, 8)
+	return &WatchStateResponse{Header: s.header(), Progress: !waits || synced > 0 && synced == len(r.Watches)}
 }
 
 func (x *watchStream) deliver(events []Event) {
@@ -86,6 +118,9 @@ func (x *watchStream) close() {
 	}
 }
 
+// WatchSyncEvery is the turn of the loop that gives watches the events of the past (watchableStore.syncWatchersLoop).
+const WatchSyncEvery = 100 * time.Millisecond
+
 // sync has watchers that start in the past get what they have missed when the sync loop, which turns every 100 ms,
 // comes by.
 func (w *watchServer) sync() {
@@ -94,7 +129,7 @@ func (w *watchServer) sync() {
 		return
 	}
 	w.syncing = true
-	turn := watchSyncEvery - s.kernel.Now().Sub(s.started)%watchSyncEvery
+	turn := WatchSyncEvery - s.kernel.Now().Sub(s.started)%WatchSyncEvery
 	s.scope.After(turn, "watch sync", func() {
 		w.syncing = false
 		s.store.Sync()
@@ -165,7 +200,7 @@ func (w *watchServer) Run() {
 	if w.missed >= maxNoLeaderCount {
 		s.kernel.Because(s.leaderless)
 		for _, x := range slices.Clone(w.streams) {
-			if x.request.RequireLeader {
+			if x.call.requiresLeader() {
 				x.call.answer(nil, ErrNoLeader)
 				x.close()
 			}

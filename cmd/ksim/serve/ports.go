@@ -40,6 +40,17 @@ func portsOf(c *spec.Cluster) []*Port {
 // URL returns where real clients reach the port.
 func (p *Port) URL() string { return "https://" + p.Real }
 
+// realURL returns the URL of the real port for a simulated URL, which may name a machine or its address. It returns the
+// simulated URL if that has no port.
+func (s *Server) realURL(simulated string) string {
+	for _, p := range s.Ports {
+		if s.session.SameAddress(p.Address, simulated) {
+			return p.URL()
+		}
+	}
+	return simulated
+}
+
 // open listens, at the same port as before.
 func (p *Port) open(s *Server) error {
 	if p.listener != nil {

@@ -121,7 +121,7 @@ func (s *Server) Deliver() {
 func (s *Server) adopt() {
 	first := s.run == nil
 	s.run = s.session.Run
-	s.session.Clients().Peer = (*peer)(s)
+	s.session.Clients().Peer, s.session.Clients().RealURL = (*peer)(s), s.realURL
 	if first {
 		return
 	}

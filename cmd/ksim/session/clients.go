@@ -6,6 +6,7 @@ import (
 	"ksim/cmd/ksim/story"
 	"ksim/scenarios"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
 	"ksim/sim/outside"
 )
 
@@ -32,6 +33,14 @@ func (r *Run) Received() []*outside.Message { return r.run.Received() }
 
 // Refuses reports whether a real client that dials a simulated address now is refused.
 func (r *Run) Refuses(address string) bool { return r.run.Cluster.Machine(spec.Admin).Refuses(address) }
+
+// SameAddress reports whether two addresses or URLs name the same port of the same machine.
+func (r *Run) SameAddress(a, b string) bool {
+	hostA, portA, errA := hardware.SplitAddress(a)
+	hostB, portB, errB := hardware.SplitAddress(b)
+	m := r.run.Cluster.Machine(hostA)
+	return errA == nil && errB == nil && portA == portB && m != nil && m == r.run.Cluster.Machine(hostB)
+}
 
 // Rest returns how long nothing happens from now on.
 func (r *Run) Rest() time.Duration {

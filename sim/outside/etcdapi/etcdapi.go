@@ -1,15 +1,219 @@
-// Package etcdapi speaks etcd's gRPC for real clients.
+// Package etcdapi speaks etcd's gRPC for real clients, and the plain HTTP that a member answers on the same port.
+//
+// Models etcd's client port as a real client sees it (api/etcdserverpb/rpc.proto and server/etcdserver/api/v3rpc,
+// v3.6). Leaves out: enabling a downgrade, RangeStream, the lock, election and health services (etcdctl does not use
+// them), the JSON gateway, metrics.
+//
+// The package only translates: every answer comes from the simulated member, over the simulated connection. It has its
+// own small codec, because the package of etcd's messages brings the gRPC runtime with it.
+//
+// Start reading at connection.handle; methods.go lists the calls, and messages.go their fields.
 package etcdapi
 
 import (
-	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 	"ksim/sim/outside"
+	"ksim/sim/raft"
 )
+
+// connection is one real client's connection to a member.
+type connection struct {
+	*outside.Connection
+	member *raft.Direct
+	active int // calls that have not ended
+}
 
 // Protocol is etcd's API on one connection.
 func Protocol(c *outside.Connection) outside.Handler {
-	c.Conn.OnClose(c.Lost)
-	return func(*sim.Proc, *outside.Call) error { return errors.ErrUnsupported }
+	x := &connection{Connection: c}
+	x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
+	return x.handle
+}
+
+func (c *connection) handle(p *sim.Proc, call *outside.Call) error {
+	if c.member.Draining() && c.active == 0 { // after a GOAWAY, a client dials anew
+		c.Lost(hardware.ErrClosed)
+		return nil
+	}
+	c.active++
+	defer func() { c.active-- }()
+	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
+		return c.serveHTTP(p, call)
+	}
+	r := &rpc{Call: call, member: c.member, metadata: metadataOf(call.Header)}
+	err := r.serve(p)
+	r.begin()
+	call.Trailer = trailerOf(err)
+	return nil
+}
+
+// serveHTTP answers /health, /livez, /readyz and /version.
+func (c *connection) serveHTTP(p *sim.Proc, call *outside.Call) error {
+	header := outside.Header{"Content-Type": {"text/plain; charset=utf-8"}}
+	path, _, _ := strings.Cut(call.URL, "?")
+	answer := &raft.HealthResponse{Code: 501, Body: "ksim does not model " + path + "\n"}
+	if path != "/metrics" && !strings.HasPrefix(path, "/v3") {
+		response, err := c.member.Do(p, raft.Metadata{}, &raft.HealthRequest{Path: call.URL})
+		if err != nil {
+			return err
+		}
+		answer = response.(*raft.HealthResponse)
+	}
+	switch {
+	case call.Method != "GET" && answer.Code != 404 && answer.Code != 501:
+		answer, header["Allow"] = &raft.HealthResponse{Code: 405, Body: "Method Not Allowed\n"}, []string{"GET"}
+	case path == "/version":
+		header["Content-Type"] = []string{"application/json"}
+	}
+	call.Head(answer.Code, header)
+	call.Write([]byte(answer.Body))
+	return nil
+}
+
+// rpc is one gRPC call.
+type rpc struct {
+	*outside.Call
+	member   *raft.Direct
+	metadata raft.Metadata
+	begun    bool // the header has been sent
+}
+
+func (r *rpc) serve(p *sim.Proc) error {
+	name := strings.TrimPrefix(r.URL, "/etcdserverpb.")
+	if err := r.checkMethod(name); err != nil {
+		return err
+	}
+	switch name {
+	case "Watch/Watch":
+		return r.stream(p, (&watchStream{rpc: r}).serve)
+	case "Lease/LeaseKeepAlive":
+		return r.stream(p, r.keepAlive)
+	}
+	message := requestOf(name)
+	if message == nil {
+		return unimplemented("ksim does not model %s", r.URL)
+	}
+	if ok, err := r.receive(p, message); err != nil {
+		return err
+	} else if !ok {
+		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
+	}
+	request, err := forMember(name, message)
+	if err != nil {
+		return err
+	}
+	if change := changeOf(request); change != "" {
+		r.Changes(change)
+	}
+	response, err := r.member.Do(p, r.metadata, request)
+	if err == nil && r.Heard() {
+		r.answer(request, response)
+	}
+	return err
+}
+
+// receive waits for the client's next message, and decodes it. ok is false if the client has sent all.
+func (r *rpc) receive(p *sim.Proc, into any) (ok bool, err error) {
+	data, ok := r.Next(p)
+	if limit := r.member.MaxMessageBytes(); len(data) > limit {
+		return false, &raft.Error{Code: raft.ResourceExhausted,
+			Text: fmt.Sprintf("grpc: received message larger than max (%d vs. %d)", len(data), limit)}
+	}
+	return ok, unmarshal([]byte(data), into)
+}
+
+// send adds a message to the answer.
+func (r *rpc) send(message any) {
+	if r.Heard() {
+		r.begin()
+		r.Write(marshal(message))
+	}
+}
+
+func (r *rpc) begin() {
+	if !r.begun {
+		r.begun = true
+		r.Head(200, outside.Header{"Content-Type": {"application/grpc"}})
+	}
+}
+
+// stream runs serve until it returns, or until the member ends the stream.
+func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
+	end := sim.NewFuture[bool]()
+	defer r.member.Cancel(r.member.Start(raft.Metadata{RequireLeader: r.metadata.RequireLeader}, &raft.StreamRequest{},
+		func(_ any, err error, _ bool) { end.Resolve(true, err) }))
+	r.metadata.RequireLeader = false // it holds for the stream, not for each message
+	p.Scope().Go("stream", func(p *sim.Proc) { end.Resolve(true, serve(p)) })
+	_, err := end.Await(p, sim.Forever)
+	return err
+}
+
+// keepAlive renews a lease for each message.
+func (r *rpc) keepAlive(p *sim.Proc) error {
+	for {
+		request := &raft.LeaseKeepAliveRequest{}
+		r.Waits = outside.ForNothing
+		if ok, err := r.receive(p, request); !ok || err != nil {
+			return err
+		}
+		r.Waits = outside.ForAnswer
+		response, err := r.member.Do(p, r.metadata, request)
+		if err != nil {
+			return err
+		}
+		r.send(response)
+	}
+}
+
+// tokenPrefix stands for the 16 random letters with which etcd's simple tokens begin. The index of an entry follows.
+const tokenPrefix = "ksimSimpleTokens."
+
+// metadataOf reads the token and the demand for a leader (api/v3rpc/rpctypes/md.go and metadatafields.go).
+func metadataOf(h outside.Header) raft.Metadata {
+	m := raft.Metadata{CommonName: outside.CommonName, RequireLeader: h.Get("Hasleader") == "true"}
+	token := h.Get("Token")
+	if token == "" {
+		token = strings.TrimPrefix(h.Get("Authorization"), "Bearer ")
+	}
+	if token != "" {
+		index, ours := strings.CutPrefix(token, tokenPrefix)
+		if m.Token, _ = strconv.ParseUint(index, 10, 64); !ours || m.Token == 0 {
+			m.Token = math.MaxUint64 // no member has given this one
+		}
+	}
+	return m
+}
+
+func unimplemented(format string, args ...any) error {
+	return &raft.Error{Code: raft.Unimplemented, Text: fmt.Sprintf(format, args...)}
+}
+
+// trailerOf words the end of a call as gRPC does: a number, and a text in percent-encoding.
+func trailerOf(err error) outside.Header {
+	if err == nil {
+		return outside.Header{"Grpc-Status": {"0"}}
+	}
+	text := err.Error()
+	if e, ok := err.(*raft.Error); ok {
+		text = e.Text
+	}
+	var escaped strings.Builder
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == '%' {
+			fmt.Fprintf(&escaped, "%%%02X", b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	codes := map[raft.Code]string{raft.Canceled: "1", raft.Unknown: "2", raft.InvalidArgument: "3",
+		raft.DeadlineExceeded: "4", raft.NotFound: "5", raft.PermissionDenied: "7", raft.ResourceExhausted: "8",
+		raft.FailedPrecondition: "9", raft.OutOfRange: "11", raft.Unimplemented: "12", raft.Internal: "13",
+		raft.Unavailable: "14", raft.DataLoss: "15", raft.Unauthenticated: "16"}
+	return outside.Header{"Grpc-Status": {codes[raft.CodeOf(err)]}, "Grpc-Message": {escaped.String()}}
 }

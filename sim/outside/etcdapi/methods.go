@@ -1,0 +1,178 @@
+package etcdapi
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ksim/sim/raft"
+)
+
+// requestOf returns an empty request for a method that takes one message; nil: the method is not modelled.
+func requestOf(method string) any {
+	switch method {
+	case "KV/Range":
+		return &raft.RangeRequest{}
+	case "KV/Put":
+		return &raft.PutRequest{}
+	case "KV/DeleteRange":
+		return &raft.DeleteRangeRequest{}
+	case "KV/Txn":
+		return &raft.TxnRequest{}
+	case "KV/Compact":
+		return &raft.CompactionRequest{}
+	case "Lease/LeaseGrant":
+		return &raft.LeaseGrantRequest{}
+	case "Lease/LeaseRevoke":
+		return &raft.LeaseRevokeRequest{}
+	case "Lease/LeaseTimeToLive":
+		return &raft.LeaseTimeToLiveRequest{}
+	case "Lease/LeaseLeases":
+		return &raft.LeaseLeasesRequest{}
+	case "Cluster/MemberList":
+		return &raft.MemberListRequest{}
+	case "Cluster/MemberAdd":
+		return &raft.MemberAddRequest{}
+	case "Cluster/MemberRemove":
+		return &raft.MemberRemoveRequest{}
+	case "Cluster/MemberUpdate":
+		return &raft.MemberUpdateRequest{}
+	case "Cluster/MemberPromote":
+		return &raft.MemberPromoteRequest{}
+	case "Maintenance/Alarm":
+		return &raft.AlarmRequest{}
+	case "Maintenance/Status":
+		return &raft.StatusRequest{}
+	case "Maintenance/Defragment":
+		return &raft.DefragmentRequest{}
+	case "Maintenance/Hash":
+		return &raft.HashRequest{}
+	case "Maintenance/HashKV":
+		return &raft.HashKVRequest{}
+	case "Maintenance/Snapshot":
+		return &raft.SnapshotRequest{}
+	case "Maintenance/MoveLeader":
+		return &raft.MoveLeaderRequest{}
+	case "Maintenance/Downgrade":
+		return &raft.DowngradeRequest{}
+	case "Auth/AuthEnable", "Auth/AuthDisable", "Auth/AuthStatus", "Auth/UserList", "Auth/RoleList":
+		return &authMessage{}
+	case "Auth/Authenticate", "Auth/UserGet", "Auth/UserDelete", "Auth/UserChangePassword":
+		return &userRequest{}
+	case "Auth/UserAdd":
+		return &userAddRequest{}
+	case "Auth/UserGrantRole", "Auth/UserRevokeRole":
+		return &userRoleRequest{}
+	case "Auth/RoleAdd", "Auth/RoleGet", "Auth/RoleDelete", "Auth/RoleGrantPermission":
+		return &roleRequest{}
+	case "Auth/RoleRevokePermission":
+		return &roleRangeRequest{}
+	}
+	return nil
+}
+
+// checkMethod refuses a method that came with a later release than the member's.
+func (r *rpc) checkMethod(method string) error {
+	minor := 0
+	switch method {
+	case "Maintenance/HashKV", "Maintenance/MoveLeader", "Lease/LeaseLeases":
+		minor = 3
+	case "Cluster/MemberPromote":
+		minor = 4
+	case "Maintenance/Downgrade", "Auth/AuthStatus":
+		minor = 5
+	case "KV/RangeStream":
+		minor = 7
+	}
+	if r.member.Since(minor) {
+		return nil
+	}
+	service, name, _ := strings.Cut(method, "/")
+	return unimplemented("unknown method %s for service etcdserverpb.%s", name, service)
+}
+
+func (m *authMessage) auth() *authMessage { return m }
+
+// forMember returns the request that the member gets for a message.
+func forMember(method string, message any) (any, error) {
+	auth, ok := message.(interface{ auth() *authMessage })
+	if !ok {
+		return message, nil
+	}
+	m := auth.auth()
+	if m.HashedPassword != "" {
+		return nil, unimplemented("ksim does not model hashedPassword: send the password")
+	}
+	m.Method, m.NoPassword = raft.AuthMethod(strings.TrimPrefix(method, "Auth/")), m.Options.NoPassword
+	if m.Method == raft.RoleRevokePermission {
+		m.Permission = raft.Permission{Key: m.Key, RangeEnd: m.RangeEnd}
+	}
+	return &m.AuthRequest, nil
+}
+
+// changeOf says in a few words what a request changes; "": nothing.
+func changeOf(request any) string {
+	switch r := request.(type) {
+	case *raft.PutRequest:
+		return "put " + printable(r.Key)
+	case *raft.DeleteRangeRequest:
+		if len(r.RangeEnd) > 0 {
+			return "del " + printable(r.Key) + " " + printable(r.RangeEnd)
+		}
+		return "del " + printable(r.Key)
+	case *raft.TxnRequest:
+		return firstChange(r)
+	case *raft.CompactionRequest:
+		return fmt.Sprint("compaction ", r.Revision)
+	case *raft.LeaseGrantRequest:
+		return fmt.Sprint("lease grant ", r.TTL)
+	case *raft.LeaseRevokeRequest:
+		return fmt.Sprintf("lease revoke %016x", r.ID)
+	case *raft.MemberAddRequest:
+		return "member add " + printable([]byte(strings.Join(r.PeerURLs, ",")))
+	case *raft.MemberRemoveRequest:
+		return fmt.Sprintf("member remove %x", r.ID)
+	case *raft.MemberUpdateRequest:
+		return fmt.Sprintf("member update %x", r.ID)
+	case *raft.MemberPromoteRequest:
+		return fmt.Sprintf("member promote %x", r.ID)
+	case *raft.MoveLeaderRequest:
+		return fmt.Sprintf("move-leader %x", r.TargetID)
+	case *raft.DefragmentRequest:
+		return "defrag"
+	case *raft.AlarmRequest:
+		return [...]string{"", "alarm raise " + r.Alarm.String(), "alarm disarm"}[r.Action]
+	case *raft.AuthRequest:
+		if !slices.Contains([]raft.AuthMethod{raft.Authenticate, raft.AuthStatus, raft.UserGet, raft.UserList,
+			raft.RoleGet, raft.RoleList}, r.Method) {
+			return strings.TrimSpace(string(r.Method) + " " + printable([]byte(cmp.Or(r.User, r.Role))))
+		}
+	}
+	return ""
+}
+
+// firstChange names the first write of a transaction.
+func firstChange(r *raft.TxnRequest) string {
+	for _, op := range slices.Concat(r.Success, r.Failure) {
+		switch {
+		case op.Put != nil:
+			return "txn " + changeOf(op.Put)
+		case op.DeleteRange != nil:
+			return "txn " + changeOf(op.DeleteRange)
+		case op.Txn != nil:
+			if change := firstChange(op.Txn); change != "" {
+				return change
+			}
+		}
+	}
+	return ""
+}
+
+// printable returns the beginning of a key, with escapes for the bytes that a terminal cannot show.
+func printable(key []byte) string {
+	const most = 200
+	quoted := strconv.Quote(string(key[:min(len(key), most)]))
+	return quoted[1 : len(quoted)-1]
+}
