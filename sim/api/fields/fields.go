@@ -47,6 +47,9 @@ func Drop(obj runtime.Object, minor int) {
 	c.object(obj)
 }
 
+// Known reports whether a release's API has a field, which is named as in JSON. t is the struct that declares it.
+func Known(t reflect.Type, name string, minor int) bool { return table[t.Name()][name].known <= minor }
+
 type checker struct {
 	minor int
 	drop  bool

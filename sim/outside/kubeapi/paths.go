@@ -3,11 +3,14 @@ package kubeapi
 import (
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"ksim/sim/api"
 	"ksim/sim/api/route"
+	"ksim/sim/outside/kubeapi/openapi"
 )
 
-// servePath answers a path that is not that of a resource: health, the version, discovery, metrics.k8s.io.
+// servePath answers a path that is not that of a resource: health, the version, discovery, OpenAPI, metrics.k8s.io.
 func (x *exchange) servePath() error {
 	if x.route.Method != "GET" && x.route.Method != "HEAD" {
 		if x.route.Resource != "" {
@@ -16,6 +19,9 @@ func (x *exchange) servePath() error {
 		return route.NotAllowed()
 	}
 	path := strings.TrimSuffix(x.route.Path, "/")
+	if strings.HasPrefix(path, "/openapi/") {
+		return x.serveOpenAPI(path)
+	}
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query
 	}
@@ -38,5 +44,44 @@ func (x *exchange) passOn(r *api.Request) error {
 		media = mediaJSON
 	}
 	x.send(resp.Status, media, []byte(resp.Body))
+	return nil
+}
+
+// mediaOpenAPIProtobuf is version 2 of OpenAPI as protobuf. Clients also write it with @ before v1.0.
+const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
+
+// serveOpenAPI answers with a document of what the server serves.
+func (x *exchange) serveOpenAPI(path string) error {
+	served, err := x.discover(path)
+	if err != nil || !x.call.Heard() {
+		return err
+	}
+	media := ""
+	for _, f := range x.accepted() {
+		name := strings.Replace(f.media, "@", ".", 1)
+		if media == "" && (name == mediaJSON || name == mediaOpenAPIProtobuf && path == "/openapi/v2") {
+			media = name
+		}
+	}
+	var body []byte
+	documents := openapi.Of(x.p.Kernel(), x.release)
+	switch below, v3 := strings.CutPrefix(path, "/openapi/v3"); {
+	case media == "":
+		return notAcceptable("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
+	case path == "/openapi/v2":
+		body, err = documents.V2(served.Custom, media != mediaJSON)
+	case !v3 || x.release.Minor < openapi.V3From:
+	case below == "":
+		body, err = documents.Index(served.Custom)
+	default:
+		body, err = documents.V3(served.Custom, below)
+	}
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	if body == nil {
+		return route.NotFound()
+	}
+	x.send(200, media, body)
 	return nil
 }

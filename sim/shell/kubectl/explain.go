@@ -14,9 +14,6 @@ import (
 
 // Models kubectl explain (pkg/cmd/explain, v0.36).
 
-// enumsSince is the first minor release whose API server tells which values fields take (OpenAPIEnums, beta).
-const enumsSince = 24
-
 func runExplain(k *kubectl, args []string) error {
 	switch {
 	case len(args) == 0:
@@ -67,7 +64,7 @@ func runExplain(k *kubectl, args []string) error {
 	if gvk == autoscalingv1.SchemeGroupVersion.WithKind("HorizontalPodAutoscaler") {
 		object = &autoscalingv1.HorizontalPodAutoscaler{}
 	}
-	e := explain.Explanation{To: k.Stdout, GVK: gvk, Recursive: k.is("recursive"), Enums: k.release().Minor >= enumsSince}
+	e := explain.Explanation{To: k.Stdout, GVK: gvk, Recursive: k.is("recursive"), Minor: k.release().Minor}
 	return e.Field(object, path)
 }
 

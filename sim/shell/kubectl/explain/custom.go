@@ -103,7 +103,7 @@ func values(enum []any) []string {
 func writeSchema(w io.Writer, s *crd.Schema, level int, recursive bool) {
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		inner := s.Properties[name]
-		writeLine(w, level, field{name: name, required: slices.Contains(s.Required, name), values: values(inner.Enum)},
+		writeLine(w, level, Field{Name: name, Required: slices.Contains(s.Required, name), Values: values(inner.Enum)},
 			customType(inner))
 		if recursive {
 			writeSchema(w, itemOf(inner), level+1, true)

@@ -29,35 +29,43 @@ type allowed struct {
 	Means  string   `json:"means"`
 }
 
-// definitions are all that there are, by the types' names in package and Go.
-type definitions map[string]definition
+// Definitions are all that there are, by the types' names in package and Go.
+type Definitions map[string]definition
 
-func readDefinitions() definitions {
-	var all definitions
+// ReadDefinitions reads them. Callers keep the result.
+func ReadDefinitions() Definitions {
+	var all Definitions
 	err := json.Unmarshal(written, &all)
 	sim.Assert(err == nil, "the definitions are as tools/upstream wrote them: %v", err)
 	return all
 }
 
 // of returns the definition of a type.
-func (d definitions) of(t reflect.Type) (def definition, known bool) {
+func (d Definitions) of(t reflect.Type) (def definition, known bool) {
 	path, ours := strings.CutPrefix(t.PkgPath(), "k8s.io/api/")
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
 
-// complete returns a structure's fields and their documentation with what the API server knows. enums: it tells values.
-func (d definitions) complete(t reflect.Type, enums bool) ([]field, map[string]string) {
+// enumsFrom is the first minor release whose API server tells which values fields take (OpenAPIEnums, beta).
+const enumsFrom = 24
+
+// Fields returns a structure's fields by name, with what the API server of a minor release says of them.
+func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 	list, docs := fieldsOf(t), docOf(t)
 	def, known := d.of(t)
 	for i := range list {
 		f := &list[i]
+		f.Description = docs[f.Name]
 		if known {
-			f.required = slices.Contains(def.Required, f.name)
+			f.Required = slices.Contains(def.Required, f.Name)
 		}
-		if a, found := def.Allowed[f.name]; found && enums {
-			f.values = a.Values
-			docs[f.name] = strings.TrimSpace(docs[f.name] + "\n\n" + a.Means)
+		if a, found := def.Allowed[f.Name]; found && minor >= enumsFrom {
+			f.Values = a.Values
+			f.Description = strings.TrimSpace(f.Description + "\n\n" + a.Means)
 		}
 	}
-	return list, docs
+	return list
 }
+
+// Description returns what a type is for.
+func Description(t reflect.Type) string { return docOf(t)[""] }

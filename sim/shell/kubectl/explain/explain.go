@@ -25,25 +25,25 @@ type Explanation struct {
 	To        io.Writer
 	GVK       schema.GroupVersionKind
 	Recursive bool // list the fields below, without what they mean
-	Enums     bool // the API server tells which values fields take
+	Minor     int  // of the API server
 }
 
 // Field explains a type, or the field that path leads to. Errors: there is no such field.
 func (e *Explanation) Field(object any, path []string) error {
-	w, all := e.To, readDefinitions()
+	w, all := e.To, ReadDefinitions()
 	writeHead(w, e.GVK)
 	t := reflect.TypeOf(object).Elem()
 	description := docOf(t)[""] + "\n"
 	for i, name := range path {
-		list, docs := all.complete(element(t), e.Enums)
-		at := slices.IndexFunc(list, func(f field) bool { return f.name == name })
+		list := all.Fields(element(t), e.Minor)
+		at := slices.IndexFunc(list, func(f Field) bool { return f.Name == name })
 		if at < 0 {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
 		}
 		found := list[at]
-		if t = found.of; i == len(path)-1 {
-			writeField(w, name, typeName(t), found.values)
-			description = docs[name] + "\n"
+		if t = found.Type; i == len(path)-1 {
+			writeField(w, name, typeName(t), found.Values)
+			description = found.Description + "\n"
 			if own := docOf(element(t))[""]; own != "" {
 				description += own + "\n"
 			}
@@ -70,18 +70,18 @@ func writeField(w io.Writer, name, kind string, values []string) {
 	fmt.Fprint(w, "\n\n")
 }
 
-// writeLine writes a field in a list of fields, with the first values that it takes.
-func writeLine(w io.Writer, level int, f field, kind string) {
+// writeLine writes a field in a list of Fields, with the first values that it takes.
+func writeLine(w io.Writer, level int, f Field, kind string) {
 	const shown = 4
 	required := ""
-	if f.required {
+	if f.Required {
 		required = " -required-"
 	}
-	fmt.Fprintf(w, "%s\t<%s>%s\n", indent(2*level, f.name), kind, required)
-	if len(f.values) > shown {
-		fmt.Fprintf(w, "%s, ....\n", indent(2*level, "enum: "+strings.Join(f.values[:shown], ", ")))
-	} else if len(f.values) > 0 {
-		fmt.Fprintf(w, "%s\n", indent(2*level, "enum: "+strings.Join(f.values, ", ")))
+	fmt.Fprintf(w, "%s\t<%s>%s\n", indent(2*level, f.Name), kind, required)
+	if len(f.Values) > shown {
+		fmt.Fprintf(w, "%s, ....\n", indent(2*level, "enum: "+strings.Join(f.Values[:shown], ", ")))
+	} else if len(f.Values) > 0 {
+		fmt.Fprintf(w, "%s\n", indent(2*level, "enum: "+strings.Join(f.Values, ", ")))
 	}
 }
 
@@ -92,12 +92,15 @@ func writeHead(w io.Writer, gvk schema.GroupVersionKind) {
 	fmt.Fprintf(w, "KIND:       %s\nVERSION:    %s\n\n", gvk.Kind, gvk.Version)
 }
 
-// field is one of a type's fields by its name in JSON.
-type field struct {
-	name     string
-	of       reflect.Type
-	required bool
-	values   []string // that it takes; none: any
+// Field is one of a type's fields.
+type Field struct {
+	Name        string // in JSON
+	Type        reflect.Type
+	Tag         reflect.StructTag
+	In          reflect.Type // the struct that declares it
+	Description string
+	Required    bool
+	Values      []string // that it takes; none: any
 }
 
 // element is what a list or map is of, or what a pointer leads to.
@@ -110,11 +113,11 @@ func element(t reflect.Type) reflect.Type {
 }
 
 // fieldsOf lists a structure's fields by name; none: it is written as a single value.
-func fieldsOf(t reflect.Type) []field {
+func fieldsOf(t reflect.Type) []Field {
 	if t.Kind() != reflect.Struct || simple(t) != "" {
 		return nil
 	}
-	var list []field
+	var list []Field
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -124,10 +127,10 @@ func fieldsOf(t reflect.Type) []field {
 			list = append(list, fieldsOf(element(f.Type))...)
 		default:
 			optional := strings.Contains(options, "omit") || f.Type.Kind() == reflect.Pointer
-			list = append(list, field{name: name, of: f.Type, required: !optional})
+			list = append(list, Field{Name: name, Type: f.Type, Tag: f.Tag, In: t, Required: !optional})
 		}
 	}
-	slices.SortFunc(list, func(a, b field) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(list, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
@@ -188,18 +191,17 @@ func docOf(t reflect.Type) map[string]string {
 	return docs
 }
 
-func (e *Explanation) write(all definitions, t reflect.Type, level int, above []reflect.Type) {
+func (e *Explanation) write(all Definitions, t reflect.Type, level int, above []reflect.Type) {
 	if slices.Contains(above, t) {
 		return
 	}
-	list, docs := all.complete(t, e.Enums)
-	for _, f := range list {
-		writeLine(e.To, level, f, typeName(f.of))
+	for _, f := range all.Fields(t, e.Minor) {
+		writeLine(e.To, level, f, typeName(f.Type))
 		if e.Recursive {
-			e.write(all, element(f.of), level+1, append(slices.Clone(above), t))
+			e.write(all, element(f.Type), level+1, append(slices.Clone(above), t))
 			continue
 		}
-		text := docs[f.name]
+		text := f.Description
 		if text == "" {
 			text = "<no description>"
 		}

@@ -1,0 +1,108 @@
+package openapi
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api/crd"
+)
+
+// Models the schemas of custom resources (apiextensions-apiserver pkg/controller/openapi/builder and
+// pkg/controller/openapi/v2, v0.36). Leaves out: that releases before v1.15 do not publish them.
+
+// defineCustom adds the schema of a version of a definition, and returns its name.
+func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) string {
+	root := &crd.Schema{Type: "object", PreserveUnknownFields: true}
+	if v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
+		root = v.Schema.OpenAPIV3Schema
+	}
+	// Clients of version 2 refuse unknown fields of an object that has any properties.
+	s := object{"type": "object"}
+	if !w.v2 || !root.PreserveUnknownFields {
+		s = w.withMeta(w.custom(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
+	}
+	var selectable []struct{ JSONPath string }
+	if json.Unmarshal(v.SelectableFields, &selectable) == nil && len(selectable) > 0 {
+		var paths []any
+		for _, f := range selectable {
+			paths = append(paths, object{"fieldPath": strings.TrimPrefix(f.JSONPath, ".")})
+		}
+		s["x-kubernetes-selectable-fields"] = paths
+	}
+	name := reversed(gvk.Group) + "." + gvk.Version + "." + gvk.Kind
+	w.schemas[name] = s
+	return name
+}
+
+// custom returns a definition's schema as it is published.
+func (w *writer) custom(from *crd.Schema) object {
+	if from == nil {
+		return object{}
+	}
+	s := object{}
+	for f, value := range reflect.ValueOf(from).Elem().Fields() {
+		if !value.IsZero() {
+			s[f.Tag.Get("json")] = w.customValue(value.Interface())
+		}
+	}
+	if from.IntOrString && from.AnyOf == nil && from.AllOf == nil {
+		s["anyOf"] = []any{object{"type": "integer"}, object{"type": "string"}}
+	}
+	if from.EmbeddedResource {
+		w.withMeta(s, reflect.TypeFor[metav1.PartialObjectMetadata]())
+		own := slices.DeleteFunc(slices.Clone(from.Required), func(n string) bool { return n == "kind" || n == "apiVersion" })
+		s["required"] = append(own, "kind", "apiVersion")
+	}
+	if w.v2 {
+		forV2(s, from)
+	}
+	return s
+}
+
+func (w *writer) customValue(value any) any {
+	switch v := value.(type) {
+	case *crd.Schema:
+		return w.custom(v)
+	case *crd.SchemaOrBool:
+		if v.Schema == nil {
+			return v.Allows
+		}
+		return w.custom(v.Schema)
+	case []*crd.Schema:
+		var list []any
+		for _, s := range v {
+			list = append(list, w.custom(s))
+		}
+		return list
+	case map[string]*crd.Schema:
+		properties := object{}
+		for name, s := range v { // any order: fills a map
+			properties[name] = w.custom(s)
+		}
+		return properties
+	}
+	return value
+}
+
+// forV2 removes what version 2 cannot say, and what would make its clients refuse valid objects.
+func forV2(s object, from *crd.Schema) {
+	drop := []string{"allOf", "anyOf", "oneOf", "not", "nullable", "default"}
+	if from.Nullable || from.PreserveUnknownFields {
+		drop = append(drop, "type", "items", "properties")
+	}
+	if from.Type == "array" && from.Items == nil {
+		drop = append(drop, "type")
+	}
+	required, _ := s["required"].([]string)
+	for _, key := range append(drop, "required") {
+		delete(s, key)
+	}
+	set(s, "required", slices.DeleteFunc(slices.Clone(required), func(name string) bool {
+		return from.Properties[name] != nil && from.Properties[name].Nullable
+	}))
+}

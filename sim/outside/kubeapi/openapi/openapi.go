@@ -1,0 +1,156 @@
+// Package openapi writes the OpenAPI documents of an API server, in versions 2 and 3.
+//
+// It makes them from the catalog of discovery, from the Go types of the API with their documentation and markers, and
+// from the schemas of CustomResourceDefinitions. So they describe what the simulated server takes.
+//
+// What always holds: a document is made once in a run, and again only when a definition in it has changed.
+//
+// Start reading at Documents.V3.
+package openapi
+
+import (
+	"crypto/sha512"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+
+	openapiv2 "github.com/google/gnostic-models/openapiv2"
+	"google.golang.org/protobuf/proto"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/discovery"
+	"ksim/sim/api/markers"
+	"ksim/sim/shell/kubectl/explain"
+)
+
+// Models /openapi/v2 and /openapi/v3 (kube-openapi pkg/builder, pkg/builder3, pkg/handler3, v0.36). Leaves out: the
+// documents of other servers and of paths without resources, version 3 as protobuf, and ETags.
+
+// V3From is the first minor release that serves version 3 by default (feature gate OpenAPIV3).
+const V3From = 24
+
+// object is an object of JSON.
+type object = map[string]any
+
+// Documents are those of one release.
+type Documents struct {
+	builtin *discovery.Catalog
+	types   explain.Definitions
+	markers markers.Table
+	made    map[string]document // by path, and for version 2 by format
+}
+
+type document struct {
+	hash string // of what it was made from
+	body []byte
+}
+
+type memoKey struct{ minor int }
+
+// Of returns the documents of a release. All API servers of a run share them.
+func Of(k *sim.Kernel, release *api.Release) *Documents {
+	return k.Memo(memoKey{release.Minor}, func() any {
+		return &Documents{builtin: discovery.Builtin(release), types: explain.ReadDefinitions(), markers: markers.Read(),
+			made: map[string]document{}}
+	}).(*Documents)
+}
+
+// Index returns the document at /openapi/v3.
+func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
+	paths := object{}
+	for _, v := range d.builtin.With(custom, nil).Versions {
+		path := discovery.Path(v.GroupVersion)
+		paths[path[1:]] = object{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
+	}
+	maps.DeleteFunc(d.made, func(name string, _ document) bool { // the last definition of that version is gone
+		return strings.HasPrefix(name, "/") && paths[name[1:]] == nil
+	})
+	return json.Marshal(object{"paths": paths})
+}
+
+// V3 returns the document for a path such as /apis/apps/v1, or nil if no version has that path.
+func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
+	for _, v := range d.builtin.With(custom, nil).Versions {
+		if discovery.Path(v.GroupVersion) == path {
+			return d.once(path, d.hash(v), func() ([]byte, error) { return d.write(false, v) })
+		}
+	}
+	return nil, nil
+}
+
+// V2 returns the one document of version 2, as JSON or as protobuf.
+func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
+	all := d.builtin.With(custom, nil).Versions
+	text, err := d.once("json", d.hash(all...), func() ([]byte, error) { return d.write(true, all...) })
+	if err != nil || !protobuf {
+		return text, err
+	}
+	return d.once("protobuf", d.hash(all...), func() ([]byte, error) {
+		parsed, err := openapiv2.ParseDocument(text)
+		if err != nil {
+			return nil, err
+		}
+		return proto.Marshal(parsed)
+	})
+}
+
+func (d *Documents) once(name, hash string, write func() ([]byte, error)) ([]byte, error) {
+	if d.made[name].hash != hash {
+		body, err := write()
+		if err != nil {
+			return nil, err
+		}
+		d.made[name] = document{hash, body}
+	}
+	return d.made[name].body, nil
+}
+
+// hash changes when the document of these versions does.
+func (d *Documents) hash(versions ...*discovery.Version) string {
+	sum := sha512.New()
+	for _, v := range versions {
+		fmt.Fprintln(sum, d.builtin.Release.Minor, v.GroupVersion)
+		for _, r := range v.Resources {
+			if r.Stored != nil && r.Stored.Definition != nil {
+				fmt.Fprintln(sum, r.Stored.Definition.UID, r.Stored.Definition.ResourceVersion)
+			}
+		}
+	}
+	return fmt.Sprintf("%X", sum.Sum(nil))
+}
+
+// writer makes one document.
+type writer struct {
+	*Documents
+	v2                         bool
+	minor                      int
+	paths, schemas, parameters object
+}
+
+func (d *Documents) write(v2 bool, versions ...*discovery.Version) ([]byte, error) {
+	w := &writer{Documents: d, v2: v2, minor: d.builtin.Release.Minor, paths: object{}, schemas: object{},
+		parameters: object{}}
+	for _, v := range versions {
+		w.addVersion(v)
+	}
+	doc := object{"info": object{"title": "Kubernetes", "version": "1." + strconv.Itoa(w.minor)}, "paths": w.paths}
+	security := object{"BearerToken": object{"type": "apiKey", "name": "authorization", "in": "header",
+		"description": "Bearer Token authentication"}}
+	if v2 {
+		maps.Copy(doc, object{"swagger": "2.0", "definitions": w.schemas, "parameters": w.parameters,
+			"securityDefinitions": security, "security": []any{object{"BearerToken": []any{}}}})
+	} else {
+		maps.Copy(doc, object{"openapi": "3.0.0", "components": object{"schemas": w.schemas, "securitySchemes": security}})
+	}
+	return json.Marshal(doc)
+}
+
+// set gives a key a value, unless that is empty.
+func set[T ~string | ~[]string](o object, key string, value T) {
+	if len(value) > 0 {
+		o[key] = value
+	}
+}

@@ -1,0 +1,329 @@
+package openapi
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim/api"
+	"ksim/sim/api/convert"
+	"ksim/sim/api/crd"
+	"ksim/sim/api/discovery"
+	"ksim/sim/outside/kubeapi/wire"
+)
+
+// Models the paths and operations of resources (apiserver pkg/endpoints/installer.go, v0.36). Leaves out: the
+// deprecated paths under /watch, paths below a proxy, and that some deletions answer with the object.
+
+// parametersFrom has the first minor release of the parameters that not all releases have.
+var parametersFrom = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
+	"resourceVersionMatch": 19, "fieldValidation": 25, "sendInitialEvents": 27,
+	"ignoreStoreReadErrorWithClusterBreakingPotential": 32, "stream": 32, "shardSelector": 36}
+
+// applyFrom is the first minor release with server-side apply.
+const applyFrom = 16
+
+// endpoint is a resource or a subresource.
+type endpoint struct {
+	gv     schema.GroupVersion
+	of     *discovery.Resource
+	sub    string
+	kind   schema.GroupVersionKind
+	schema string // the name of its kind's; "": it is not about objects
+}
+
+// operation is one method of a path.
+type operation struct {
+	method, action string
+	id             string // %s stands for the group and the version
+	description    string
+	options        reflect.Type // has the parameters of the query
+	body, answer   string       // the names of their schemas
+	alsoStatuses   []string     // of success, besides 200
+}
+
+func (w *writer) addVersion(v *discovery.Version) {
+	w.paths[discovery.Path(v.GroupVersion)+"/"] = object{"get": w.operation(&endpoint{gv: v.GroupVersion}, &operation{
+		id: "get%sAPIResources", description: "get available resources",
+		answer: w.define(reflect.TypeFor[metav1.APIResourceList]())})}
+	for i := range v.Resources {
+		r := &v.Resources[i]
+		e := &endpoint{gv: v.GroupVersion, of: r, kind: v.WithKind(r.Kind)}
+		e.schema = w.defineKind(e.kind, r.Stored)
+		w.addVerbs(e, r.Verbs)
+		for _, s := range r.Subresources {
+			sub := &endpoint{gv: e.gv, of: r, sub: s.Name, kind: v.WithKind(s.Kind)}
+			if s.Version != "" {
+				sub.kind.Group, sub.kind.Version = s.Group, s.Version
+			}
+			if !strings.HasSuffix(s.Kind, "Options") && s.Name != "log" {
+				sub.schema = w.defineKind(sub.kind, r.Stored)
+			}
+			w.addVerbs(sub, s.Verbs)
+		}
+	}
+}
+
+// defineKind adds the schema of a kind that belongs to a resource or to one of its subresources, and returns its name.
+func (w *writer) defineKind(gvk schema.GroupVersionKind, stored *api.Resource) string {
+	var name string
+	obj, version := wire.New(gvk), gvk.GroupVersion().String()
+	switch {
+	case stored != nil && stored.Definition != nil && stored.GVK == gvk:
+		name = w.defineCustom(gvk, stored.Version)
+	case obj != nil:
+		name = w.define(reflect.TypeOf(obj).Elem())
+	case gvk == api.CustomResourceDefinitions.GVK:
+		name = w.define(reflect.TypeFor[crd.Definition]())
+	case untyped(stored) || convert.Reshapes(version, gvk.Kind) || version == "extensions/v1beta1" ||
+		version == "apps/v1beta1": // these two require fewer fields
+		name = w.defineCustom(gvk, &crd.Version{})
+	default:
+		name = w.define(reflect.TypeOf(stored.New()).Elem())
+	}
+	w.addKind(name, gvk)
+	return name
+}
+
+func untyped(r *api.Resource) bool {
+	if r == nil {
+		return false
+	}
+	_, is := r.New().(*unstructured.Unstructured)
+	return is
+}
+
+func (w *writer) addVerbs(e *endpoint, verbs []string) {
+	root, scope := discovery.Path(e.gv), ""
+	if e.of.Namespaced {
+		root, scope = root+"/namespaces/{namespace}", "Namespaced"
+	}
+	for _, verb := range verbs {
+		o := w.operationFor(e, api.Verb(verb), scope)
+		path := root + "/" + e.of.Name
+		switch {
+		case o == nil:
+			continue
+		case e.sub != "":
+			path += "/{name}/" + e.sub
+		case o.action != "list" && o.action != "deletecollection" && o.action != "post":
+			path += "/{name}"
+		}
+		w.pathItem(path, e)[o.method] = w.operation(e, o)
+		if o.action == "list" && e.of.Namespaced {
+			o.id = "list%s" + e.of.Kind + "ForAllNamespaces"
+			w.pathItem(discovery.Path(e.gv)+"/"+e.of.Name, e)[o.method] = w.operation(e, o)
+		}
+	}
+}
+
+// operationFor returns the operation of a verb, or nil for a watch, which is a parameter of a list.
+func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
+	kind := e.of.Kind
+	what, specified, one := scope+kind+title(e.sub), "the specified "+kind, "a "+kind
+	if strings.Contains("AEIOU", kind[:1]) {
+		one = "an " + kind
+	}
+	if e.sub != "" {
+		specified, one = e.sub+" of "+specified, e.sub+" of "+one
+	}
+	if e.schema == "" {
+		return streamOperation(e, verb, what, specified)
+	}
+	switch verb {
+	case api.Get:
+		return &operation{"get", "get", "read%s" + what, "read " + specified, nil, "", e.schema, nil}
+	case api.List:
+		listKind := kind + "List"
+		if r := e.of.Stored; r != nil && r.Definition != nil {
+			listKind = r.Definition.Spec.Names.ListKind
+		}
+		return &operation{"get", "list", "list%s" + what, "list or watch objects of kind " + kind,
+			reflect.TypeFor[metav1.ListOptions](), "", w.defineList(e.schema, e.kind, listKind), nil}
+	case api.Create:
+		return &operation{"post", "post", "create%s" + what, "create " + one, reflect.TypeFor[metav1.CreateOptions](),
+			e.schema, e.schema, []string{"201", "202"}}
+	case api.Update:
+		return &operation{"put", "put", "replace%s" + what, "replace " + specified,
+			reflect.TypeFor[metav1.UpdateOptions](), e.schema, e.schema, []string{"201"}}
+	case api.Patch:
+		return &operation{"patch", "patch", "patch%s" + what, "partially update " + specified,
+			reflect.TypeFor[metav1.PatchOptions](), w.define(reflect.TypeFor[metav1.Patch]()), e.schema, []string{"201"}}
+	case api.Delete, api.DeleteCollection:
+		options := reflect.TypeFor[metav1.DeleteOptions]()
+		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.define(options),
+			w.define(reflect.TypeFor[metav1.Status]()), []string{"202"}}
+		if verb == api.DeleteCollection {
+			o.id, o.description, o.alsoStatuses = "delete%sCollection"+what, "delete collection of "+kind, nil
+		}
+		return o
+	}
+	return nil
+}
+
+// streamOperation returns the operation of a subresource that leads to a container or a node.
+func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operation {
+	options := map[string]reflect.Type{"log": reflect.TypeFor[corev1.PodLogOptions](),
+		"exec": reflect.TypeFor[corev1.PodExecOptions](), "attach": reflect.TypeFor[corev1.PodAttachOptions](),
+		"portforward": reflect.TypeFor[corev1.PodPortForwardOptions]()}[e.sub]
+	if e.sub == "log" {
+		return &operation{method: "get", action: "get", id: "read%s" + what, description: "read " + specified,
+			options: options}
+	}
+	method := cmp.Or(map[api.Verb]string{api.Create: "post", api.Update: "put"}[verb], string(verb))
+	return &operation{method: method, action: "connect", id: "connect%s" + title(method) + what, options: options,
+		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.sub, e.of.Kind)}
+}
+
+// title joins the words of a name, each with a capital letter.
+func title(name string) string {
+	var text string
+	for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return r == '.' || r == '-' }) {
+		text += strings.ToUpper(word[:1]) + word[1:]
+	}
+	return text
+}
+
+// pathItem returns what is said of a path, and adds it if it is new.
+func (w *writer) pathItem(path string, e *endpoint) object {
+	if item, ok := w.paths[path].(object); ok {
+		return item
+	}
+	var parameters []any
+	if strings.Contains(path, "{name}") {
+		parameters = append(parameters, w.parameter("path", "name", "string", "name of the "+e.kind.Kind))
+	}
+	if strings.Contains(path, "{namespace}") {
+		parameters = append(parameters, w.parameter("path", "namespace", "string", "namespace of the objects"))
+	}
+	item := object{"parameters": append(parameters,
+		w.parameter("query", "pretty", "string", "If 'true', the answer is indented."))}
+	w.paths[path] = item
+	return item
+}
+
+func (w *writer) parameter(in, name, kind, description string) object {
+	p, value := object{"in": in, "name": name}, object{"type": kind, "uniqueItems": true}
+	set(p, "description", description)
+	if in == "path" {
+		p["required"] = true
+	}
+	if !w.v2 {
+		p["schema"] = value
+		return p
+	}
+	maps.Copy(p, value)
+	if name == "name" || name == "dryRun" || name == "fieldValidation" { // kubectl follows no reference to the last two
+		return p
+	}
+	shared := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(description)))
+	w.parameters[shared] = p
+	return object{"$ref": "#/parameters/" + shared}
+}
+
+// query returns the parameters of an operation: the fields of its options that are not objects.
+func (w *writer) query(o *operation) []any {
+	if o.options == nil {
+		return nil
+	}
+	list := w.types.Fields(o.options, w.minor)
+	if o.action == "deletecollection" {
+		list = append(list, w.types.Fields(reflect.TypeFor[metav1.ListOptions](), w.minor)...)
+	}
+	var parameters []any
+	for _, f := range list {
+		t := f.Type
+		for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+			t = t.Elem()
+		}
+		ofWatch := o.action == "deletecollection" && (f.Name == "watch" || f.Name == "allowWatchBookmarks")
+		if t.Kind() != reflect.Struct && f.In != reflect.TypeFor[metav1.TypeMeta]() && !ofWatch &&
+			w.minor >= parametersFrom[f.Name] {
+			parameters = append(parameters, w.parameter("query", f.Name, w.use(t)["type"].(string), f.Description))
+		}
+	}
+	return parameters
+}
+
+// media returns the types of an operation's body and of its answer.
+func (w *writer) media(e *endpoint, o *operation) (takes, gives []string) {
+	takes, gives = []string{"*/*"}, []string{"application/json", "application/yaml"}
+	switch {
+	case o.answer == "":
+		gives = takes
+	case wire.New(e.kind) != nil:
+		gives = append(gives, "application/vnd.kubernetes.protobuf")
+	}
+	if o.method == "patch" {
+		takes = []string{string(types.JSONPatchType), string(types.MergePatchType)}
+		if !untyped(e.of.Stored) {
+			takes = append(takes, string(types.StrategicMergePatchType))
+		}
+		if w.minor >= applyFrom {
+			takes = append(takes, string(types.ApplyYAMLPatchType))
+		}
+	}
+	return takes, gives
+}
+
+// payload returns how a body or an answer is described.
+func (w *writer) payload(name string, media []string) object {
+	s := object{"type": "string"}
+	if name != "" {
+		s = w.ref(name)
+	}
+	if w.v2 {
+		return object{"schema": s}
+	}
+	content := object{}
+	for _, m := range media {
+		content[m] = object{"schema": s}
+	}
+	return object{"content": content}
+}
+
+func (w *writer) operation(e *endpoint, o *operation) object {
+	takes, gives := w.media(e, o)
+	responses := object{"401": object{"description": "Unauthorized"}}
+	for _, status := range append([]string{"200"}, o.alsoStatuses...) {
+		answer := w.payload(o.answer, gives)
+		answer["description"] = map[string]string{"200": "OK", "201": "Created", "202": "Accepted"}[status]
+		responses[status] = answer
+	}
+	group := title(cmp.Or(strings.TrimSuffix(e.gv.Group, ".k8s.io"), "core"))
+	op := object{"operationId": fmt.Sprintf(o.id, group+title(e.gv.Version)), "description": o.description,
+		"tags": []string{strings.ToLower(group[:1]) + group[1:] + "_" + e.gv.Version}, "responses": responses}
+	if o.action != "" {
+		op["x-kubernetes-action"], op[gvkExtension] = o.action, metav1.GroupVersionKind(e.kind)
+	}
+	parameters := w.query(o)
+	if o.body != "" {
+		body := w.payload(o.body, takes)
+		if o.method != "delete" {
+			body["required"] = true
+		}
+		if w.v2 {
+			body["name"], body["in"] = "body", "body"
+			parameters = slices.Insert(parameters, 0, any(body))
+		} else {
+			op["requestBody"] = body
+		}
+	}
+	if len(parameters) > 0 {
+		op["parameters"] = parameters
+	}
+	if w.v2 {
+		op["consumes"], op["produces"], op["schemes"] = takes, gives, []string{"https"}
+	}
+	return op
+}

@@ -1,0 +1,236 @@
+package openapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api/crd"
+	"ksim/sim/api/fields"
+	"ksim/sim/shell/kubectl/explain"
+)
+
+// Models the schemas of built-in kinds (kube-openapi pkg/generators, v0.36). Leaves out: x-kubernetes-unions, the
+// allowed values of a list's items, the descriptions of a CustomResourceDefinition's fields, and the fields of an
+// APIService. Descriptions, required fields and allowed values are those of the types in go.mod in every release. So
+// are the fields that sim/api/fields has no first release for, such as those of statuses.
+
+const gvkExtension = "x-kubernetes-group-version-kind"
+
+// opaque has the types that JSON has as one value, or whose fields are not known. Their documentation upstream is not
+// part of the types, so these sentences are ksim's.
+var opaque = map[string]string{
+	"Time":         "Time is a point in time in RFC 3339 form, to the second.",
+	"MicroTime":    "MicroTime is a point in time in RFC 3339 form, to the microsecond.",
+	"Duration":     "Duration is a length of time, such as 1m30s.",
+	"Quantity":     "Quantity is a number with an optional decimal or binary suffix, such as 100m, 2 or 512Mi.",
+	"IntOrString":  "IntOrString is either an integer or a string, such as a name or a percentage.",
+	"RawExtension": "RawExtension is an object of any kind.",
+	"FieldsV1":     "",
+}
+
+// definitionNames has upstream's names of the types of package crd, apart from those that it only prefixes.
+var definitionNames = map[string]string{"Definition": "CustomResourceDefinition", "Schema": "JSONSchemaProps",
+	"Validation": "CustomResourceValidation", "Subresources": "CustomResourceSubresources",
+	"Column": "CustomResourceColumnDefinition"}
+
+func ofDefinition(t reflect.Type) bool {
+	return t.PkgPath() == reflect.TypeFor[crd.Definition]().PkgPath()
+}
+
+// nameOf returns the name of a type's schema: io.k8s.api.apps.v1.Deployment.
+func nameOf(t reflect.Type) string {
+	if ofDefinition(t) {
+		return "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1." +
+			cmp.Or(definitionNames[t.Name()], "CustomResourceDefinition"+t.Name())
+	}
+	domain, path, _ := strings.Cut(t.PkgPath(), "/")
+	return reversed(domain) + "." + strings.ReplaceAll(path, "/", ".") + "." + t.Name()
+}
+
+func reversed(domain string) string {
+	parts := strings.Split(domain, ".")
+	slices.Reverse(parts)
+	return strings.Join(parts, ".")
+}
+
+func (w *writer) ref(name string) object {
+	if w.v2 {
+		return object{"$ref": "#/definitions/" + name}
+	}
+	return object{"$ref": "#/components/schemas/" + name}
+}
+
+// described returns a schema with a description. Version 3 allows nothing beside a reference, so that moves down.
+func (w *writer) described(s object, description string) object {
+	set(s, "description", description)
+	if ref, is := s["$ref"]; is && !w.v2 && len(s) > 1 {
+		delete(s, "$ref")
+		s["allOf"] = []any{object{"$ref": ref}}
+	}
+	return s
+}
+
+// define adds the schema of a struct, and of all that it refers to, and returns its name.
+func (w *writer) define(t reflect.Type) string {
+	name := nameOf(t)
+	if w.schemas[name] != nil {
+		return name
+	}
+	s := object{"type": "object"}
+	w.schemas[name] = s
+	description, isOpaque := opaque[t.Name()]
+	set(s, "description", cmp.Or(description, explain.Description(t)))
+	if isOpaque {
+		w.scalar(s, t)
+		return name
+	}
+	properties := object{}
+	var required []string
+	for _, f := range w.types.Fields(t, w.minor) {
+		if !fields.Known(f.In, f.Name, w.minor) {
+			continue
+		}
+		properties[f.Name] = w.property(&f)
+		if f.Required && !ofDefinition(t) {
+			required = append(required, f.Name)
+		}
+	}
+	if len(properties) > 0 {
+		s["properties"] = properties
+	}
+	set(s, "required", required)
+	set(s, "x-kubernetes-map-type", w.markers.OfType(t).MapType)
+	return name
+}
+
+// scalar completes the schema of a type that says itself what it is in JSON.
+func (w *writer) scalar(s object, t reflect.Type) {
+	zero := reflect.Zero(t).Interface()
+	if says, ok := zero.(interface {
+		OpenAPISchemaType() []string
+		OpenAPISchemaFormat() string
+	}); ok {
+		s["type"] = says.OpenAPISchemaType()[0]
+		set(s, "format", says.OpenAPISchemaFormat())
+	}
+	if says, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.v2 {
+		var either []any
+		for _, name := range says.OpenAPIV3OneOfTypes() {
+			either = append(either, object{"type": name})
+		}
+		s["oneOf"] = either
+		delete(s, "type")
+	}
+}
+
+func (w *writer) property(f *explain.Field) object {
+	s, m := w.use(f.Type), w.markers.OfField(f.In, f.Name)
+	set(s, "enum", f.Values)
+	set(s, "x-kubernetes-list-type", m.ListType)
+	set(s, "x-kubernetes-list-map-keys", m.ListMapKeys)
+	set(s, "x-kubernetes-map-type", m.MapType)
+	set(s, "x-kubernetes-patch-strategy", f.Tag.Get("patchStrategy"))
+	set(s, "x-kubernetes-patch-merge-key", f.Tag.Get("patchMergeKey"))
+	switch {
+	case w.v2 || ofDefinition(f.In):
+	case m.Default != "":
+		s["default"] = json.RawMessage(m.Default)
+	case isStruct(f.Type):
+		s["default"] = object{}
+	}
+	return w.described(s, f.Description)
+}
+
+// isStruct reports whether a type is an object in JSON that is never null.
+func isStruct(t reflect.Type) bool {
+	_, isOpaque := opaque[t.Name()]
+	return t.Kind() == reflect.Struct && !isOpaque
+}
+
+// use returns the schema of a value of a type.
+func (w *writer) use(t reflect.Type) object {
+	switch t {
+	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
+		return object{}
+	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64]():
+		return object{"type": "number", "format": "double"}
+	case reflect.TypeFor[[]byte]():
+		return object{"type": "string", "format": "byte"}
+	case reflect.TypeFor[struct{}]():
+		return object{"type": "object"}
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return w.use(t.Elem())
+	case reflect.Slice:
+		return object{"type": "array", "items": w.element(t.Elem())}
+	case reflect.Map:
+		return object{"type": "object", "additionalProperties": w.element(t.Elem())}
+	case reflect.Struct:
+		return w.ref(w.define(t))
+	case reflect.Bool:
+		return object{"type": "boolean"}
+	case reflect.String:
+		return object{"type": "string"}
+	case reflect.Int32:
+		return object{"type": "integer", "format": "int32"}
+	}
+	return object{"type": "integer", "format": "int64"}
+}
+
+// element returns the schema of what a list or a map holds.
+func (w *writer) element(t reflect.Type) object {
+	s := w.use(t)
+	switch {
+	case w.v2:
+	case isStruct(t):
+		s["default"] = object{}
+	case t.Kind() == reflect.String:
+		s["default"] = ""
+	case s["type"] == "integer" && t.Kind() != reflect.Pointer:
+		s["default"] = 0
+	}
+	return w.described(s, "")
+}
+
+// addKind notes that a schema is that of a kind. Versions with the same fields share a schema.
+func (w *writer) addKind(name string, gvk schema.GroupVersionKind) {
+	s := w.schemas[name].(object)
+	if kinds, _ := s[gvkExtension].([]metav1.GroupVersionKind); !slices.Contains(kinds, metav1.GroupVersionKind(gvk)) {
+		s[gvkExtension] = append(kinds, metav1.GroupVersionKind(gvk))
+	}
+}
+
+// withMeta adds apiVersion, kind and metadata to a schema. like is a type that has them.
+func (w *writer) withMeta(s object, like reflect.Type) object {
+	properties, _ := s["properties"].(object)
+	if properties == nil {
+		properties = object{}
+	}
+	for _, f := range w.types.Fields(like, w.minor) {
+		if f.Name != "items" {
+			properties[f.Name] = w.described(w.use(f.Type), f.Description)
+		}
+	}
+	s["properties"] = properties
+	return s
+}
+
+// defineList adds the schema of a list of a kind, and returns its name.
+func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind string) string {
+	name := strings.TrimSuffix(item, gvk.Kind) + listKind
+	if w.schemas[name] == nil {
+		w.schemas[name] = w.withMeta(object{"type": "object", "required": []string{"items"},
+			"description": listKind + " is a list of " + gvk.Kind,
+			"properties":  object{"items": object{"type": "array", "items": w.ref(item), "description": "The objects."}},
+		}, reflect.TypeFor[metav1.PartialObjectMetadataList]())
+	}
+	w.addKind(name, gvk.GroupVersion().WithKind(listKind))
+	return name
+}
