@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/outside"
 )
@@ -23,7 +24,7 @@ func (c *checker) checkClients() {
 	var err error
 	if c.Messages, err = outside.ReadRecording(text); err != nil {
 		c.wrong(&c.Clients, "clients: %v", err)
-	} else if protocols() == nil {
+	} else if protocols(nil) == nil {
 		c.wrong(&c.Clients, "clients: a browser cannot replay real clients; use the command ksim run")
 	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
 		c.wrong(&c.Clients, "clients: the last line, at %s, is after the end (%s)", Duration(c.Messages[n-1].At),
@@ -34,7 +35,8 @@ func (c *checker) checkClients() {
 // Clients returns the real clients of the run, which connect from the administrator's machine.
 func (r *Run) Clients() *outside.Clients {
 	if r.clients == nil {
-		r.clients = outside.New(r.Cluster.Machine(spec.Admin), protocols())
+		release, _ := api.ParseRelease(r.Scenario.Release()) // it has been checked
+		r.clients = outside.New(r.Cluster.Machine(spec.Admin), protocols(release))
 	}
 	return r.clients
 }

@@ -1,6 +1,9 @@
 package scenarios
 
-import "ksim/sim/outside"
+import (
+	"ksim/sim/api"
+	"ksim/sim/outside"
+)
 
 // protocols are left out of the engine for browsers: no real client can reach it, and they are large.
-func protocols() map[string]outside.Protocol { return nil }
+func protocols(*api.Release) map[string]outside.Protocol { return nil }

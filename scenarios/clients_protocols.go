@@ -3,12 +3,13 @@
 package scenarios
 
 import (
+	"ksim/sim/api"
 	"ksim/sim/outside"
 	"ksim/sim/outside/etcdapi"
 	"ksim/sim/outside/kubeapi"
 )
 
 // protocols are what real clients can speak.
-func protocols() map[string]outside.Protocol {
-	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol, outside.Etcd: etcdapi.Protocol}
+func protocols(release *api.Release) map[string]outside.Protocol {
+	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol, outside.Etcd: etcdapi.Protocol(release)}
 }

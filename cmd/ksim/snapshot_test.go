@@ -27,7 +27,7 @@ func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 			}
 		}
 	})
-	ts.Check(os.WriteFile(ts.MkAbs(args[1]), dbfile.Write(db), 0o644))
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), dbfile.Write(db, nil), 0o644))
 }
 
 // cmdExample copies the first scenario of a document into a file: example whatif.md out.yaml.

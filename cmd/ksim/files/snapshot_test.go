@@ -32,7 +32,7 @@ func snapshotOf(pairs ...string) []byte {
 				return
 			}
 		}
-	}))
+	}), nil)
 }
 
 func protobuf(t *testing.T, apiVersion, kind string, obj interface{ Marshal() ([]byte, error) }) string {

@@ -1,12 +1,10 @@
 package etcdapi
 
 import (
-	"crypto/sha256"
 	"slices"
 	"strconv"
 
 	"ksim/sim/raft"
-	"ksim/sim/raft/dbfile"
 )
 
 // answer sends a member's response in the shape that it has on the wire. Responses are shared, so it changes copies.
@@ -113,22 +111,4 @@ func authAnswer(method raft.AuthMethod, m *raft.AuthResponse) any {
 		return &namesResponse{m.Header, []string{tokenPrefix + strconv.FormatUint(m.Token, 10)}}
 	}
 	return &namesResponse{m.Header, slices.Concat(m.Users, m.Roles)}
-}
-
-// snapshotChunk is v3rpc.snapshotSendBufferSize.
-const snapshotChunk = 32 << 10
-
-// sendSnapshot sends the database file in pieces, and then its SHA-256.
-func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
-	version := ""
-	if r.member.Since(6) {
-		version = m.Content.Version()
-	}
-	file := dbfile.Write(m.Content)
-	remaining := len(file) - sha256.Size
-	for chunk := range slices.Chunk(file[:remaining], snapshotChunk) {
-		remaining -= len(chunk)
-		r.send(&snapshotResponse{uint64(remaining), chunk, version})
-	}
-	r.send(&snapshotResponse{0, file[len(file)-sha256.Size:], version})
 }

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 	"ksim/sim/outside"
 	"ksim/sim/raft"
@@ -25,15 +26,18 @@ import (
 // connection is one real client's connection to a member.
 type connection struct {
 	*outside.Connection
-	member *raft.Direct
-	active int // calls that have not ended
+	member  *raft.Direct
+	release *api.Release
+	active  int // calls that have not ended
 }
 
-// Protocol is etcd's API on one connection.
-func Protocol(c *outside.Connection) outside.Handler {
-	x := &connection{Connection: c}
-	x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
-	return x.handle
+// Protocol is the API of an etcd that stores a cluster of that release.
+func Protocol(release *api.Release) outside.Protocol {
+	return func(c *outside.Connection) outside.Handler {
+		x := &connection{Connection: c, release: release}
+		x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
+		return x.handle
+	}
 }
 
 func (c *connection) handle(p *sim.Proc, call *outside.Call) error {
@@ -46,7 +50,7 @@ func (c *connection) handle(p *sim.Proc, call *outside.Call) error {
 	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
 		return c.serveHTTP(p, call)
 	}
-	r := &rpc{Call: call, member: c.member, metadata: metadataOf(call.Header)}
+	r := &rpc{Call: call, member: c.member, release: c.release, metadata: metadataOf(call.Header)}
 	err := r.serve(p)
 	r.begin()
 	call.Trailer = trailerOf(err)
@@ -80,6 +84,7 @@ func (c *connection) serveHTTP(p *sim.Proc, call *outside.Call) error {
 type rpc struct {
 	*outside.Call
 	member   *raft.Direct
+	release  *api.Release
 	metadata raft.Metadata
 	begun    bool // the header has been sent
 }

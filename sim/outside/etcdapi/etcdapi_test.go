@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 	"ksim/sim/outside"
 	"ksim/sim/raft"
@@ -64,7 +65,8 @@ func newRig(t *testing.T, running int) *rig {
 		r.startMember()
 	}
 	r.run(3 * time.Second)
-	r.clients = outside.New(r.machines[3], map[string]outside.Protocol{outside.Etcd: Protocol})
+	r.clients = outside.New(r.machines[3],
+		map[string]outside.Protocol{outside.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor))})
 	r.clients.Peer = r
 	r.receive(&outside.Message{Does: outside.Connect, API: outside.Etcd, Address: "m0:2379"})
 	return r

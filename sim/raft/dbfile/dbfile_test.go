@@ -56,8 +56,8 @@ func requireSound(t *testing.T, db *bbolt.DB, keys int) {
 
 func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
 	for _, keys := range []int{0, 1, 9, 500} { // 500 need two levels of branches
-		file := Write(database(keys))
-		require.Equal(t, file, Write(database(keys)))
+		file := Write(database(keys), nil)
+		require.Equal(t, file, Write(database(keys), nil))
 		pages, hash := file[:len(file)-sha256.Size], file[len(file)-sha256.Size:]
 		require.Equal(t, sha256.Sum256(pages), [sha256.Size]byte(hash))
 		db := open(t, pages, 0)
@@ -76,7 +76,7 @@ func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
 
 func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
 	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} { // one key is kept inline
-		want, err := changes(Write(database(size.keys)))
+		want, err := changes(Write(database(size.keys), nil))
 		require.NoError(t, err)
 		require.Len(t, want, size.keys)
 		db := open(t, nil, size.page)
@@ -114,7 +114,7 @@ func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
 		txn.End()
 	}
 	require.NoError(t, store.Compact(7))
-	all, err := changes(writePages(map[string][]record{"key": versions(store.Snapshot())}))
+	all, err := changes(writePages(map[string][]record{"key": versions(store.Snapshot(), bytes.Clone)}))
 	require.NoError(t, err)
 	var found []string
 	for _, c := range all {
@@ -125,7 +125,7 @@ func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
 }
 
 func TestDamageIsNamed(t *testing.T) {
-	whole := Write(database(40))
+	whole := Write(database(40), nil)
 	bare := whole[:len(whole)-sha256.Size]
 	changed := func(file []byte, at int, b ...byte) []byte {
 		file = slices.Clone(file)
@@ -166,7 +166,7 @@ func sharingOneLeaf() []byte {
 }
 
 func TestRandomDamageNeverPanics(t *testing.T) {
-	whole := Write(database(12))
+	whole := Write(database(12), nil)
 	random, refused := rand.New(rand.NewPCG(1, 2)), 0
 	for range 2000 {
 		file := slices.Clone(whole[:len(whole)-sha256.Size])

@@ -28,11 +28,14 @@ import (
 // who can only sign in with a certificate after a real restore.
 
 // Write returns the file that etcdctl snapshot save stores of a database. Its last 32 bytes are the SHA-256 of the
-// others.
-func Write(db *raft.Database) []byte {
+// others. convert returns what the file has in the place of a value; nil: the value itself.
+func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
+	if convert == nil {
+		convert = func(value []byte) []byte { return value }
+	}
 	c := db.Contents()
 	buckets := authBuckets(c)
-	buckets["key"], buckets["meta"] = versions(c.Store), meta(c, db.Version())
+	buckets["key"], buckets["meta"] = versions(c.Store, convert), meta(c, db.Version())
 	for _, name := range []string{"alarm", "cluster", "lease", "members", "members_removed"} {
 		buckets[name] = nil
 	}
@@ -91,7 +94,7 @@ const (
 )
 
 // versions returns the records of the bucket "key".
-func versions(store *mvcc.Snapshot) (records []record) {
+func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
 		if sub++; kv.ModRevision != main {
@@ -102,7 +105,7 @@ func versions(store *mvcc.Snapshot) (records []record) {
 			key = append(key, tombstone)
 		} else {
 			value = value.number(fieldCreateRevision, kv.CreateRevision).number(fieldModRevision, kv.ModRevision).
-				number(fieldVersion, kv.Version).bytes(fieldValue, kv.Value()).number(fieldLease, kv.Lease)
+				number(fieldVersion, kv.Version).bytes(fieldValue, convert(kv.Value())).number(fieldLease, kv.Lease)
 		}
 		records = append(records, record{key: key, value: value})
 	})

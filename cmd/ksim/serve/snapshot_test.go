@@ -1,0 +1,160 @@
+package serve_test
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/simtest"
+)
+
+// TestSnapshotsAreInterchangeable saves a snapshot of a simulated cluster, and starts a real etcd and each real API
+// server on it. It changes objects there, and starts a simulated cluster on a snapshot of the real one.
+func TestSnapshotsAreInterchangeable(t *testing.T) {
+	newest := func(name string) string { return slices.Max(programs(t, name)) }
+	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), newest("etcdutl"), newest("kubectl")
+	for _, apiserver := range programs(t, "kube-apiserver") {
+		t.Run(apiserver, func(t *testing.T) {
+			real := &realCluster{t: t, folder: t.TempDir(), kubectl: kubectl}
+			release := regexp.MustCompile(`v1\.\d+`).FindString(real.run(apiserver, "--version"))
+			simulated := simtest.Start(t, simtest.Options{Scenario: "testdata/snapshot.yaml", Speed: simtest.OnDemand,
+				Set: []string{"kubernetes=" + release}})
+			simulated.Run("kubectl -n shop delete configmap deleted; wait 11m") // etcd is compacted after ten minutes
+			simulated.Run("kubectl -n shop delete configmap deleted-later; kubectl apply -f widget.yaml")
+			endpoints := simulated.Env[slices.IndexFunc(simulated.Env,
+				func(v string) bool { return strings.HasPrefix(v, "ETCDCTL_ENDPOINTS=") })]
+			first, _, _ := strings.Cut(endpoints, ",")
+			run(t, simulated, "env", first, etcdctl, "snapshot", "save", filepath.Join(real.folder, "simulated.db"))
+
+			real.run(etcdutl, "snapshot", "status", "simulated.db")
+			real.run(etcdutl, "snapshot", "restore", "simulated.db", "--data-dir", "data")
+			real.start(etcd, apiserver)
+			kinds := strings.Join(strings.Fields(real.ask("api-resources --verbs list -o name")), ",")
+			real.ask("get -A " + kinds)
+			const own = "get -n shop all,configmaps,secrets,ingresses,pdb,endpointslices,pvc,widgets " +
+				"-o custom-columns=KIND:kind,NAME:metadata.name,UID:metadata.uid"
+			objects := real.ask(own)
+			assert.ElementsMatch(t, lines(simulated.Run("kubectl "+own)), lines(objects))
+			assert.Contains(t, objects, "Widget")
+			assert.NotRegexp(t, `(?i)decod|is registered|panic`, real.log(apiserver))
+
+			real.ask("-n shop delete configmap settings")
+			real.ask("-n shop create configmap real --from-literal colour=green")
+			real.ask("-n shop create service nodeport real --tcp 80")
+			real.run(etcdctl, "--endpoints", real.etcd, "snapshot", "save", "real.db")
+			copied := simtest.Start(t, simtest.Options{Scenario: filepath.Join(real.folder, "real.db"),
+				Speed: simtest.OnDemand})
+			const kept = "get -n shop all,configmaps,secrets,ingresses,pdb,pvc,widgets " +
+				"-o custom-columns=KIND:kind,NAME:metadata.name,UID:metadata.uid"
+			assert.ElementsMatch(t, lines(real.ask(kept)), lines(copied.Run("kubectl "+kept)))
+			assert.Equal(t, "green", copied.Run("kubectl -n shop get configmap real -o jsonpath={.data.colour}"))
+		})
+	}
+}
+
+// lines returns the lines of a table, without its padding and without warnings.
+func lines(table string) (all []string) {
+	for line := range strings.Lines(table) {
+		if !strings.HasPrefix(line, "Warning:") {
+			all = append(all, strings.Join(strings.Fields(line), " "))
+		}
+	}
+	return all
+}
+
+// realCluster is a real etcd with a real API server, on loopback.
+type realCluster struct {
+	t               *testing.T
+	folder, kubectl string
+	etcd, api       string // URLs
+}
+
+func (r *realCluster) command(program string, args ...string) *exec.Cmd {
+	command := exec.Command(program, args...)
+	command.Dir = r.folder
+	return command
+}
+
+func (r *realCluster) run(program string, args ...string) string {
+	r.t.Helper()
+	out, err := r.command(program, args...).CombinedOutput()
+	require.NoError(r.t, err, "%s %s: %s", program, args, out)
+	return string(out)
+}
+
+func (r *realCluster) kubectlWith(line string) []string {
+	return append([]string{"--server", r.api, "--token", "admin", "--insecure-skip-tls-verify", "--cache-dir", "cache",
+		"--kubeconfig", os.DevNull}, strings.Fields(line)...)
+}
+
+func (r *realCluster) ask(line string) string {
+	r.t.Helper()
+	return r.run(r.kubectl, r.kubectlWith(line)...)
+}
+
+func (r *realCluster) log(program string) string {
+	text, err := os.ReadFile(filepath.Join(r.folder, program+".log"))
+	require.NoError(r.t, err)
+	return string(text)
+}
+
+// serve runs a program until the test ends.
+func (r *realCluster) serve(program, args string) {
+	log, err := os.Create(filepath.Join(r.folder, program+".log"))
+	require.NoError(r.t, err)
+	command := r.command(program, strings.Fields(args)...)
+	command.Stdout, command.Stderr = log, log
+	require.NoError(r.t, command.Start())
+	r.t.Cleanup(func() {
+		_, _, _ = command.Process.Kill(), command.Wait(), log.Close() // it has been killed, so it fails
+	})
+}
+
+func (r *realCluster) freePort() int {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(r.t, err)
+	defer listener.Close()
+	return listener.Addr().(*net.TCPAddr).Port
+}
+
+// start starts both on the folder "data", and waits until the API server is ready.
+func (r *realCluster) start(etcd, apiserver string) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	require.NoError(r.t, err)
+	der, err := x509.MarshalECPrivateKey(key)
+	require.NoError(r.t, err)
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, "sa.key"),
+		pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), 0o600))
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, "tokens"), []byte("admin,admin,1,system:masters"), 0o600))
+	port := r.freePort()
+	r.etcd, r.api = fmt.Sprint("http://127.0.0.1:", r.freePort()), fmt.Sprint("https://127.0.0.1:", port)
+	r.serve(etcd, fmt.Sprintf("--data-dir data --listen-client-urls %s --advertise-client-urls %[1]s "+
+		"--listen-peer-urls http://127.0.0.1:%d", r.etcd, r.freePort()))
+	r.serve(apiserver, fmt.Sprintf("--etcd-servers %s --secure-port %d --bind-address 127.0.0.1 --cert-dir certs "+
+		"--advertise-address 10.0.0.99 --service-cluster-ip-range 10.96.0.0/12 --authorization-mode RBAC "+
+		"--token-auth-file tokens --service-account-key-file sa.key --service-account-signing-key-file sa.key "+
+		"--service-account-issuer https://example.com", r.etcd, port))
+	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
+		if r.command(r.kubectl, r.kubectlWith("get --raw /readyz")...).Run() == nil {
+			return
+		}
+		if time.Now().After(end) {
+			r.t.Fatalf("the API server is not ready:\n%s\n%s", r.log(etcd), r.log(apiserver))
+		}
+	}
+}

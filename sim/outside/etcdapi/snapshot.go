@@ -1,0 +1,62 @@
+package etcdapi
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"ksim/sim/api"
+	"ksim/sim/raft"
+	"ksim/sim/raft/dbfile"
+)
+
+// Models the versions in which API servers store objects, in the snapshots that real clients save
+// (pkg/kubeapiserver/default_storage_factory_builder.go, v1.20 to v1.36). Leaves out: Ingresses before v1.19,
+// CustomResourceDefinitions before v1.16, and managedFields of objects that no real client has written or applied.
+
+// snapshotChunk is v3rpc.snapshotSendBufferSize.
+const snapshotChunk = 32 << 10
+
+// sendSnapshot sends the database file in pieces, and then its SHA-256.
+func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
+	version := ""
+	if r.member.Since(6) {
+		version = m.Content.Version()
+	}
+	file := dbfile.Write(m.Content, readableIn(r.release))
+	remaining := len(file) - sha256.Size
+	for chunk := range slices.Chunk(file[:remaining], snapshotChunk) {
+		remaining -= len(chunk)
+		r.send(&snapshotResponse{uint64(remaining), chunk, version})
+	}
+	r.send(&snapshotResponse{0, file[len(file)-sha256.Size:], version})
+}
+
+// readableIn returns a function that gives a stored object a version that a real API server of the release knows. ksim
+// stores each kind in one version, which may be newer than the release. The beta version before it has the same
+// protobuf fields, so only the envelope changes.
+func readableIn(release *api.Release) func(value []byte) []byte {
+	older := map[runtime.TypeMeta]string{}
+	for _, r := range release.Resources() {
+		stored, known := r.GVK.GroupVersion().String(), release.Shown(r)
+		if r == api.EndpointSlices { // its two versions differ only in the names of fields
+			known = release.Versions(r)[0]
+		}
+		if known != stored {
+			older[runtime.TypeMeta{APIVersion: stored, Kind: r.GVK.Kind}] = known
+		}
+	}
+	return func(value []byte) []byte {
+		const magic = "k8s\x00"
+		var envelope runtime.Unknown
+		rest, isObject := bytes.CutPrefix(value, []byte(magic))
+		if len(older) == 0 || !isObject || envelope.Unmarshal(rest) != nil || older[envelope.TypeMeta] == "" {
+			return value
+		}
+		envelope.APIVersion = older[envelope.TypeMeta]
+		rest, _ = envelope.Marshal() // cannot fail: it has only texts and bytes
+		return append([]byte(magic), rest...)
+	}
+}
