@@ -193,8 +193,11 @@ func (c *Call) RealURL(simulated string) string {
 // Client names the program that asks, by the beginning of its User-Agent: kubectl, helm.
 func (c *Call) Client() string {
 	name, _, _ := strings.Cut(c.Header.Get("User-Agent"), "/")
-	if name = strings.TrimSpace(name); name == "" {
+	switch name = strings.TrimSpace(name); name {
+	case "":
 		return "client"
+	case "grpc-go": // etcdctl does not say its name
+		return "etcd-client"
 	}
 	return name
 }

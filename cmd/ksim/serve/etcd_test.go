@@ -1,12 +1,14 @@
 package serve_test
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,6 +36,40 @@ func TestEtcdctl(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A real API server reads what the simulated ones have stored, and the simulated controllers act on what it writes.
+func TestRealAPIServerRunsOnTheSimulatedEtcd(t *testing.T) {
+	apiserver, kubectl := programs(t, "kube-apiserver")[0], programs(t, "kubectl")[0]
+	c, folder := simtest.Start(t, simtest.Options{Set: []string{"workers=1"}}), t.TempDir()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	address := listener.Addr().String()
+	require.NoError(t, listener.Close())
+	server := exec.CommandContext(t.Context(), "bash", "-c", `echo secret,admin,1,system:masters > tokens
+exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd-certfile $ETCDCTL_CERT \
+	--etcd-keyfile $ETCDCTL_KEY --cert-dir . --bind-address 127.0.0.1 --secure-port ${1#*:} --token-auth-file tokens \
+	--advertise-address 10.9.9.9 --endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/12 \
+	--service-account-key-file $ETCDCTL_CERT --service-account-signing-key-file $ETCDCTL_KEY \
+	--service-account-issuer https://test`, apiserver, address)
+	var log strings.Builder
+	server.Dir, server.Env, server.Stderr = folder, append(os.Environ(), c.Env...), &log
+	require.NoError(t, server.Start())
+	t.Cleanup(func() {
+		if _ = server.Wait(); t.Failed() { // the test's context has killed it
+			t.Log(&log)
+		}
+	})
+
+	flags := []string{"--kubeconfig", os.DevNull, "--server", "https://" + address, "--insecure-skip-tls-verify",
+		"--token", "secret", "--cache-dir", folder}
+	require.Eventually(t, func() bool {
+		return exec.Command(kubectl, append(flags, "get", "--raw", "/readyz")...).Run() == nil
+	}, time.Minute, time.Second)
+	require.Regexp(t, `worker-1 +Ready`, run(t, c, kubectl, append(flags, "get", "nodes")...))
+	run(t, c, kubectl, append(flags, "create", "deployment", "web", "--image", "nginx")...)
+	run(t, c, kubectl, append(flags, "rollout", "status", "deployment/web", "--timeout", "1m")...)
+	require.Contains(t, c.Run("kubectl get deployment web"), "1/1")
 }
 
 func playTranscript(t *testing.T, etcdctl, file string) {
