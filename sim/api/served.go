@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
@@ -262,6 +264,13 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 	if d.Unknown, err = kjson.UnmarshalStrict(encoded, d.Object); err != nil {
 		return nil, err
 	}
+	if u, untyped := d.Object.(*unstructured.Unstructured); untyped {
+		unknown, err := cleanMetadata(u, encoded)
+		if err != nil {
+			return nil, err
+		}
+		d.Unknown = append(d.Unknown, unknown...)
+	}
 	if v := m.Resource.Version; v != nil && v.Schema != nil {
 		pruned := d.Object.DeepCopyObject().(*unstructured.Unstructured)
 		for _, path := range v.Schema.OpenAPIV3Schema.Prune(pruned.Object, true, "") {
@@ -287,6 +296,17 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 	}
 	fields.Drop(d.Object, m.minor)
 	return d, nil
+}
+
+// cleanMetadata gives an object without a Go type the metadata that one with a type would have, and returns the fields
+// that are unknown there (apiextensions-apiserver pkg/apiserver/schema/objectmeta, v0.36).
+func cleanMetadata(u *unstructured.Unstructured, encoded []byte) (unknown []error, err error) {
+	var typed metav1.PartialObjectMetadata
+	if unknown, err = kjson.UnmarshalStrict(encoded, &typed); err != nil {
+		return nil, err
+	}
+	u.Object["metadata"], err = runtime.DefaultUnstructuredConverter.ToUnstructured(&typed.ObjectMeta)
+	return slices.DeleteFunc(unknown, func(e error) bool { return !strings.Contains(e.Error(), ` "metadata.`) }), err
 }
 
 // defaulted reads an object with what its version defaults differently.

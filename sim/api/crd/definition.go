@@ -54,15 +54,20 @@ type Names struct {
 
 // Version is a version of a kind.
 type Version struct {
-	Name               string          `json:"name"`
-	Served             bool            `json:"served"`
-	Storage            bool            `json:"storage"`
-	Deprecated         bool            `json:"deprecated"`
-	DeprecationWarning *string         `json:"deprecationWarning"`
-	Schema             *Validation     `json:"schema"`
-	Subresources       *Subresources   `json:"subresources"`
-	Columns            []Column        `json:"additionalPrinterColumns"`
-	SelectableFields   json.RawMessage `json:"selectableFields"`
+	Name               string            `json:"name"`
+	Served             bool              `json:"served"`
+	Storage            bool              `json:"storage"`
+	Deprecated         bool              `json:"deprecated"`
+	DeprecationWarning *string           `json:"deprecationWarning"`
+	Schema             *Validation       `json:"schema"`
+	Subresources       *Subresources     `json:"subresources"`
+	Columns            []Column          `json:"additionalPrinterColumns"`
+	SelectableFields   []SelectableField `json:"selectableFields"`
+}
+
+// SelectableField is a field that field selectors can name.
+type SelectableField struct {
+	JSONPath string `json:"jsonPath"`
 }
 
 // Validation holds a schema.

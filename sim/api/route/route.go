@@ -7,11 +7,13 @@
 package route
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
@@ -65,7 +67,7 @@ func Parse(method, text string) (*Route, error) {
 
 func (r *Route) verb(watch bool) api.Verb {
 	one := r.Name != ""
-	switch get := r.Method == "GET" || r.Method == "HEAD"; {
+	switch get := r.Method == "GET"; {
 	case get && (watch || !one && r.Is("watch")):
 		return api.Watch
 	case watch:
@@ -128,6 +130,9 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 	if !r.allowed(res) {
 		return nil, NotAllowed()
 	}
+	if wrong := content.IsPathSegmentName(r.Name); len(wrong) > 0 {
+		return nil, apierrors.NewBadRequest(fmt.Sprintf("Name parameter invalid: %q: %s", r.Name, strings.Join(wrong, ", ")))
+	}
 	return q, r.options(q, release)
 }
 
@@ -147,6 +152,8 @@ func (r *Route) allowed(res *api.Resource) bool {
 		return slices.Contains([]api.Verb{api.Get, api.Update, api.Patch}, r.Verb)
 	}
 	switch {
+	case res == api.ComponentStatuses:
+		return r.Verb == api.Get || r.Verb == api.List
 	case res.Review:
 		return r.Verb == api.Create
 	case res.Namespaced && r.Namespace == "":

@@ -14,6 +14,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/cluster/containerd/images"
 	"ksim/sim/userland/bash"
 	"ksim/sim/userland/coreutils"
@@ -184,4 +185,20 @@ func Awaited(pod *corev1.Pod, name string) bool {
 		}
 	}
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })
+}
+
+// Warnings says which containers of a new object do less than in life.
+func Warnings(k *sim.Kernel, obj api.Object) []string {
+	t := Template(obj)
+	if t == nil {
+		return nil
+	}
+	res := api.ResourceOf(obj)
+	list := Unplayed(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	for _, image := range Guessed(t.Annotations, &t.Spec) {
+		if FirstWarning(k, image) {
+			list = append(list, GuessWarning(image))
+		}
+	}
+	return list
 }

@@ -2,17 +2,21 @@ package apiserver
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	batchv1 "k8s.io/api/batch/v1"
+	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
 
 	"ksim/sim/api"
+	"ksim/sim/api/crd"
 )
 
 // Models selection by labels and fields (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
@@ -96,8 +100,8 @@ func (f *filter) matchesObject(obj api.Object) bool {
 }
 
 func unknownField(r *api.Resource, field string) error {
-	switch r {
-	case api.Pods, api.Nodes, api.Events, api.Namespaces, api.Secrets, api.Services, api.ReplicationControllers:
+	if r.Definition != nil || slices.Contains([]*api.Resource{api.Pods, api.Nodes, api.Events, api.Namespaces, api.Secrets,
+		api.Services, api.ReplicationControllers, api.CertificateSigningRequests}, r) {
 		return apierrors.NewBadRequest("field label not supported: " + field)
 	}
 	return apierrors.NewBadRequest(fmt.Sprintf("%q is not a known field selector: only %q, %q", field, "metadata.name",
@@ -140,8 +144,29 @@ func fieldOf(r *api.Resource, field string) func(api.Object) string {
 		if field == "status.successful" {
 			return func(o api.Object) string { return strconv.Itoa(int(o.(*batchv1.Job).Status.Succeeded)) }
 		}
+	case api.ReplicationControllers:
+		if field == "status.replicas" {
+			return func(o api.Object) string { return fmt.Sprint(o.(*corev1.ReplicationController).Status.Replicas) }
+		}
+	case api.CertificateSigningRequests:
+		if field == "spec.signerName" {
+			return func(o api.Object) string { return o.(*certificatesv1.CertificateSigningRequest).Spec.SignerName }
+		}
 	}
-	return nil
+	return customField(r.Version, field)
+}
+
+// customField reads one of the selectableFields of a custom resource.
+func customField(v *crd.Version, field string) func(api.Object) string {
+	if v == nil || !slices.Contains(v.SelectableFields, crd.SelectableField{JSONPath: "." + field}) {
+		return nil
+	}
+	return func(o api.Object) string {
+		if found := crd.Lookup(o.(*unstructured.Unstructured).Object, "."+field); len(found) > 0 && found[0] != nil {
+			return fmt.Sprint(found[0])
+		}
+		return ""
+	}
 }
 
 func podField(field string) func(api.Object) string {
@@ -163,6 +188,8 @@ func podField(field string) func(api.Object) string {
 		return get(func(p *corev1.Pod) string { return string(p.Status.Phase) })
 	case "status.podIP":
 		return get(func(p *corev1.Pod) string { return p.Status.PodIP })
+	case "status.podIPs": // it is accepted, and no pod has it
+		return func(api.Object) string { return "" }
 	case "status.nominatedNodeName":
 		return get(func(p *corev1.Pod) string { return p.Status.NominatedNodeName })
 	}

@@ -1,8 +1,10 @@
 package apiserver
 
 import (
+	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
@@ -52,4 +54,36 @@ func (q *request) watchList(p *sim.Proc) {
 	}
 	own.ResourceVersion, own.SendInitialEvents = list.ResourceVersion, false
 	q.watch(q.call)
+}
+
+// put is a real client's PUT of an object. It creates one that does not exist if its resource allows that
+// (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user may.
+func (q *request) put(p *sim.Proc) (*api.Response, error) {
+	fresh := q.Object.DeepCopyObject().(api.Object)
+	resp, err := q.updateObject(p)
+	creates := slices.Contains([]*api.Resource{api.Endpoints, api.Events, api.Leases, api.LimitRanges, api.Services,
+		api.Roles, api.RoleBindings, api.ClusterRoles, api.ClusterRoleBindings, api.RuntimeClasses}, q.Resource)
+	if !creates || !apierrors.IsNotFound(err) {
+		return resp, err
+	}
+	if uid := fresh.GetUID(); uid != "" {
+		return nil, q.conflict(uidMismatch(uid, ""))
+	}
+	own := *q.Request
+	own.Verb, own.Object, q.Request = api.Create, fresh, &own
+	fresh.SetResourceVersion("")
+	if who, held := subjectOf(&own); held && q.server.roles {
+		a := actionOf(&own)
+		a.name = own.Name
+		if allowed, err := q.server.may(p, who, a); !allowed {
+			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, a.refusal(who.name, err))
+		}
+	}
+	return q.createObject(p)
+}
+
+// alwaysConditional reports whether a real client must name the version that it replaces. ksim's kubectl need not: it
+// leaves out the request with which the real one asks for the version.
+func (q *request) alwaysConditional() bool {
+	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
 }

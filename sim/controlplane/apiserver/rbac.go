@@ -94,11 +94,17 @@ func actionOf(r *api.Request) action {
 	if r.Subresource != "" {
 		a.resource += "/" + r.Subresource
 	}
+	if r.Verb == api.Create && r.Subresource == "" { // the URL has no name
+		a.name = ""
+	}
 	if connects(r.Subresource) {
 		a.verb = "create"
 	}
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
+	}
+	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) { // of one object
+		a.name, _ = r.FieldSelector.RequiresExactMatch("metadata.name")
 	}
 	return a
 }

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"encoding/base64"
+	"fmt"
 	"sort"
 	"strconv"
 	"strings"
@@ -94,8 +95,8 @@ func parseRevision(text string) (int64, error) {
 	}
 	revision, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || revision < 0 {
-		return 0, apierrors.NewBadRequest("Invalid value: \"" + text + "\": strconv.ParseUint: parsing \"" + text +
-			"\": invalid syntax")
+		return 0, apierrors.NewBadRequest(fmt.Sprintf("invalid resource version: resourceVersion: Invalid value: %q: "+
+			"strconv.ParseUint: parsing %[1]q: invalid syntax", text))
 	}
 	return revision, nil
 }
@@ -373,7 +374,7 @@ func parseContinue(token string) (key string, revision int64, err error) {
 			return rest, revision, nil
 		}
 	}
-	return "", 0, apierrors.NewBadRequest("continue key is not valid: illegal base64 data")
+	return "", 0, apierrors.NewBadRequest("invalid continue token: continue key is not valid: illegal base64 data")
 }
 
 // watch opens a watch, on the cache if there is one.

@@ -167,7 +167,8 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 
 // unattended says what a real cluster would do with a new object, and ksim does not.
 func (q *request) unattended(stored api.Object) string {
-	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService {
+	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
+		q.Outside && q.Resource.Definition != nil { // its operator may be another real client
 		return ""
 	}
 	return cmp.Or(q.Resource.WarningOf(stored), warnings.Unattended(stored))
@@ -204,7 +205,7 @@ func (q *request) wanted(existing api.Object) (api.Object, error) {
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
-		if q.Verb == api.Update && !allowUnconditionalUpdate(q.Resource) {
+		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.Outside && q.alwaysConditional()) {
 			kind := schema.GroupKind{Group: q.Resource.GVK.Group, Kind: q.Resource.Plural}
 			return apierrors.NewInvalid(kind, q.Name, mustSpecifyVersion())
 		}

@@ -170,7 +170,7 @@ func refuse(call *hardware.Call, r *api.Request, why error) {
 		call.Reply(&api.Response{Status: 403, Body: why.Error()})
 		return
 	}
-	call.Fail(apierrors.NewForbidden(r.Resource.GroupResource(), r.Name, why))
+	call.Fail(apierrors.NewForbidden(r.Resource.GroupResource(), actionOf(r).name, why))
 }
 
 // dispatch works on a request whose user may do what it asks.
@@ -353,6 +353,9 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 		}
 		if q.applies() && q.Subresource == "" {
 			return q.applyPatch(p)
+		}
+		if q.Verb == api.Update && q.Subresource == "" && q.Outside {
+			return q.put(p)
 		}
 		return q.updateObject(p)
 	case api.Delete:

@@ -56,7 +56,7 @@ func unsupportedMedia(accepted ...string) error {
 }
 
 // bodyAsJSON returns the body as JSON, and the keys that YAML has twice. Protobuf is read into wire, if there is one.
-func (x *exchange) bodyAsJSON(wire message) (text []byte, twice, err error) {
+func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
 	body := []byte(x.call.Body)
 	switch media := cmp.Or(x.contentType(), mediaJSON); {
 	case media == mediaJSON:
@@ -81,7 +81,7 @@ func (x *exchange) bodyAsJSON(wire message) (text []byte, twice, err error) {
 }
 
 // unwrap reads an object, with its kind, from its envelope.
-func unwrap(body []byte, into message) error {
+func unwrap(body []byte, into readable) error {
 	rest, ok := bytes.CutPrefix(body, []byte(protobufMagic))
 	if !ok {
 		return errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
@@ -96,7 +96,11 @@ func unwrap(body []byte, into message) error {
 }
 
 func (x *exchange) readObject() error {
-	text, twice, err := x.bodyAsJSON(x.wireType())
+	var wire readable = x.wireType()
+	if x.mapping.GVK == api.CustomResourceDefinitions.GVK {
+		wire = &wireDefinition{}
+	}
+	text, twice, err := x.bodyAsJSON(wire)
 	if err != nil {
 		return err
 	}
@@ -108,15 +112,22 @@ func (x *exchange) readObject() error {
 		return x.unhandled(err.Error())
 	}
 	if twice != nil {
-		read.Unknown = slices.Insert(read.Unknown, 0, twice)
+		for _, line := range slices.Backward(strings.Split(twice.Error(), "\n")[1:]) { // after a heading
+			read.Unknown = slices.Insert(read.Unknown, 0, errors.New(strings.TrimSpace(line)))
+		}
 	}
 	if err := x.checkFields(read); err != nil {
 		return err
 	}
-	r := x.request
-	if r.Object = read.Object; r.Name == "" {
-		r.Name = r.Object.GetName()
+	r, obj := x.request, read.Object
+	switch version := obj.GetResourceVersion(); {
+	case r.Verb == api.Update && obj.GetName() == "":
+		return apierrors.NewBadRequest(fmt.Sprintf(
+			"the name of the object (%s based on URL) was undeterminable: name must be provided", r.Name))
+	case r.Verb == api.Create && r.Subresource == "" && !r.DryRun && !r.Resource.Review && version != "" && version != "0":
+		return failure(500, "", "resourceVersion should not be set on objects to be created")
 	}
+	r.Object, r.Name = obj, cmp.Or(r.Name, obj.GetName())
 	return nil
 }
 

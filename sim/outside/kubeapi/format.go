@@ -34,11 +34,16 @@ const (
 	asMetadataList = "PartialObjectMetadataList"
 )
 
-// message is an object that has a form in protobuf.
-type message interface {
+// readable is an object that can be read from protobuf.
+type readable interface {
 	runtime.Object
-	Marshal() ([]byte, error)
 	Unmarshal([]byte) error
+}
+
+// message is an object that can also be written as protobuf.
+type message interface {
+	readable
+	Marshal() ([]byte, error)
 }
 
 // format is the form of an answer.

@@ -23,6 +23,7 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/api/route"
 	"ksim/sim/api/warnings"
+	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 	"ksim/sim/outside"
@@ -102,6 +103,9 @@ func (x *exchange) serve() (err error) {
 	if err != nil {
 		return err
 	}
+	if x.request.Verb == api.Create && resp.Object != nil {
+		x.warn(containerd.Warnings(x.p.Kernel(), resp.Object)...)
+	}
 	return x.answer(resp)
 }
 
@@ -175,7 +179,8 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 	resp := answer.(*api.Response)
 	x.warn(resp.Warnings...)
 	if r.Resource == nil && resp.Status == 403 {
-		return nil, apierrors.NewForbidden(x.route.GroupResource(), x.route.Name, errors.New(resp.Body))
+		return nil, apierrors.NewForbidden(x.route.GroupResource(), x.route.Name,
+			errors.New(strings.TrimPrefix(resp.Body, "forbidden: ")))
 	}
 	return resp, nil
 }

@@ -2,6 +2,7 @@ package kubeapi
 
 import (
 	"encoding/binary"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -93,7 +94,7 @@ func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
 	}
 	if t := e.Table; t != nil {
 		if e.Type == api.Bookmark { // its row has the metadata, and empty cells
-			t.Rows = []metav1.TableRow{{Cells: make([]any, len(t.ColumnDefinitions)),
+			t.Rows = []metav1.TableRow{{Cells: slices.Repeat([]any{""}, len(t.ColumnDefinitions)),
 				Object: runtime.RawExtension{Object: e.Object}}}
 		}
 		if w.headed {

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
@@ -289,7 +290,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if err == nil {
 		k.warn(resp.Warnings...)
 		if asked.Verb == api.Create {
-			k.warnOfContainers(asked.Object)
+			k.warn(containerd.Warnings(k.proc.Kernel(), asked.Object)...)
 		}
 	}
 	return resp, err

@@ -1,0 +1,92 @@
+package serve_test
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/yaml"
+
+	"ksim/simtest"
+)
+
+// apiClient returns an HTTP client with the certificate of a cluster's kubeconfig, and the URL of its server.
+func apiClient(t *testing.T, c *simtest.Cluster) (*http.Client, string) {
+	t.Helper()
+	text, err := os.ReadFile(c.Kubeconfig)
+	require.NoError(t, err)
+	var config struct {
+		Clusters []struct{ Cluster struct{ Server string } }
+		Users    []struct {
+			User struct {
+				Certificate []byte `json:"client-certificate-data"`
+				Key         []byte `json:"client-key-data"`
+			}
+		}
+	}
+	require.NoError(t, yaml.Unmarshal(text, &config))
+	pair, err := tls.X509KeyPair(config.Users[0].User.Certificate, config.Users[0].User.Key)
+	require.NoError(t, err)
+	transport := &http.Transport{ForceAttemptHTTP2: true,
+		TLSClientConfig: &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true}}
+	t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport}, config.Clusters[0].Cluster.Server
+}
+
+// The requests of testdata/api.txt are sent in order, and their answers are compared with those that the file expects.
+func TestTheAPIAnswersAsARealServer(t *testing.T) {
+	c := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand})
+	client, server := apiClient(t, c)
+	text, err := os.ReadFile("testdata/api.txt")
+	require.NoError(t, err)
+	var asked, answer string
+	found := strings.NewReplacer()
+	for line := range strings.Lines(string(text)) {
+		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); word {
+		case "", "#":
+		case "$":
+			c.Run(rest)
+		case "=":
+			assert.Regexp(t, "(?s)"+rest, answer, asked)
+			if m := regexp.MustCompile("(?s)" + rest).FindStringSubmatch(answer); len(m) > 1 {
+				found = strings.NewReplacer("FOUND", m[1])
+			}
+		case "!":
+			assert.NotRegexp(t, rest, answer, asked)
+		default:
+			asked = line
+			answer = ask(t, client, word, server+found.Replace(rest))
+		}
+	}
+}
+
+// ask sends "URL | Header: value | body", and returns the status, some headers and the body.
+func ask(t *testing.T, client *http.Client, method, request string) string {
+	t.Helper()
+	parts := strings.Split(request, " | ")
+	header, body := http.Header{}, ""
+	for _, part := range parts[1:] {
+		if m := regexp.MustCompile(`^([A-Z][\w-]+): (.*)`).FindStringSubmatch(part); m != nil {
+			header.Add(m[1], m[2])
+		} else {
+			body = part
+		}
+	}
+	r, err := http.NewRequest(method, parts[0], strings.NewReader(body))
+	require.NoError(t, err)
+	r.Header = header
+	resp, err := client.Do(r)
+	require.NoError(t, err, request)
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	require.NoError(t, err, request)
+	return fmt.Sprintf("%d %s %s %s\n%s", resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header["Warning"],
+		resp.Header["Retry-After"], data)
+}
