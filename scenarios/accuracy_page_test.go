@@ -107,7 +107,7 @@ func (m *measured) notKept(simulated map[string]extent) string {
 	text := ""
 	for _, r := range m.Recordings {
 		for _, name := range slices.Sorted(maps.Keys(simulated)) {
-			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+outside); found {
+			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+notKept); found {
 				runs := simulated[name]
 				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, anchor(r.Title), expectation, runs.least, runs.most)
 			}

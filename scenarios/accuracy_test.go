@@ -186,8 +186,8 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	assert.True(t, page == string(text), "docs/accuracy.md is out of date: go test ./scenarios -run Accuracy -update")
 }
 
-// outside begins the lines of testdata/simulated.tsv that name an expectation which some runs did not keep.
-const outside = "not kept: "
+// notKept begins the lines of testdata/simulated.tsv that name an expectation which some runs did not keep.
+const notKept = "not kept: "
 
 // simulateAll plays the recordings with many seeds and writes what their figures come to.
 func simulateAll(t *testing.T, m *measured) {
@@ -228,7 +228,7 @@ func simulate(t *testing.T, recording *measuredRecording) string {
 		text += fmt.Sprintf("%s\t%s\t%.2f\t%.2f\n", recording.Scenario, f.What, so.least, so.most)
 	}
 	for _, name := range slices.Sorted(maps.Keys(failed)) {
-		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, outside, name, failed[name], simulatedRuns)
+		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, notKept, name, failed[name], simulatedRuns)
 	}
 	return text
 }
