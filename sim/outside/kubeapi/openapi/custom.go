@@ -1,7 +1,6 @@
 package openapi
 
 import (
-	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -26,10 +25,9 @@ func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) strin
 	if !w.v2 || !root.PreserveUnknownFields {
 		s = w.withMeta(w.custom(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
-	var selectable []struct{ JSONPath string }
-	if json.Unmarshal(v.SelectableFields, &selectable) == nil && len(selectable) > 0 {
+	if len(v.SelectableFields) > 0 {
 		var paths []any
-		for _, f := range selectable {
+		for _, f := range v.SelectableFields {
 			paths = append(paths, object{"fieldPath": strings.TrimPrefix(f.JSONPath, ".")})
 		}
 		s["x-kubernetes-selectable-fields"] = paths
