@@ -103,7 +103,7 @@ func (s *Session) Open(t *Try) {
 	}
 }
 
-// Undo goes back to before the latest command, or the latest change by a real client, and returns it; "": there is none.
+// Undo goes back to before the latest command, or the latest change by a real client, and returns it; "": none.
 func (s *Session) Undo() (command string) {
 	changes := s.Clients().Changes
 	for n, a := range slices.Backward(s.Acts) {
