@@ -204,7 +204,14 @@ func flat(raw json.RawMessage, list *head) ([]object, error) {
 		return nil, nil
 	}
 	one := object{raw: raw}
-	if err := json.Unmarshal(raw, &one.head); err != nil {
+	err := json.Unmarshal(raw, &one.head)
+	var wrong *json.UnmarshalTypeError
+	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") { // a custom resource may have a field "items"
+		if one.Items = nil; errors.As(err, &wrong) && wrong.Field == "items" {
+			err = nil
+		}
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: %s", errNoObject, strings.TrimPrefix(err.Error(), "json: "))
 	}
 	if one.Items == nil {
