@@ -31,7 +31,7 @@ func (d *Dump) addCustom(unknown []*object, noted *notes) error {
 	for _, o := range unknown {
 		kind := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()
 		resource := defined[kind]
-		if resource == nil && d.snapshot { // it has all definitions, so this is no custom resource
+		if resource == nil && d.snapshot { // a snapshot has the definitions of all its custom resources
 			leftOut.add("kinds that ksim does not know in "+d.release.MinorVersion()+" (%s) are left out", kind.String())
 			continue
 		}

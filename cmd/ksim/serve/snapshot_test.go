@@ -27,7 +27,10 @@ import (
 // server on it. It changes objects there, and starts a simulated cluster on a snapshot of the real one.
 func TestSnapshotsAreInterchangeable(t *testing.T) {
 	newest := func(name string) string { return slices.Max(programs(t, name)) }
-	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), newest("etcdutl"), newest("kubectl")
+	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), "etcdutl", newest("kubectl")
+	if _, err := exec.LookPath(etcdutl); err != nil {
+		etcdutl = etcdctl // which restores, too, up to 3.5
+	}
 	for _, apiserver := range programs(t, "kube-apiserver") {
 		t.Run(apiserver, func(t *testing.T) {
 			real := &realCluster{t: t, folder: t.TempDir(), kubectl: kubectl}
