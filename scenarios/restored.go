@@ -36,10 +36,17 @@ func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scen
 			wanted = append(wanted, f)
 		}
 	}
-	options := dump.Options{Each: each}
-	if i := slices.IndexFunc(set, func(p Param) bool { return p.Name == "kubernetes" }); i >= 0 {
-		options.Release = set[i].Value
+	var in Cluster
+	for _, p := range set {
+		switch p.Name {
+		case "kubernetes":
+			in.Kubernetes = Scalar(p.Value)
+		case "clock":
+			in.Clock.Time, _ = time.Parse(time.RFC3339, p.Value) // Parse reports a wrong one
+		}
 	}
+	options := in.dumpOptions()
+	options.Each = each
 	d, err := dump.Read(state, options)
 	if err != nil {
 		return nil, err
@@ -49,6 +56,15 @@ func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scen
 
 // isCopy reports whether the cluster begins with the state of another one.
 func (in *Cluster) isCopy() bool { return in.From != "" || len(in.Dump) > 0 }
+
+// dumpOptions says how the files of a copy are read.
+func (in *Cluster) dumpOptions() dump.Options {
+	options := dump.Options{Release: string(in.Kubernetes)}
+	if !in.Clock.IsZero() {
+		options.Latest = in.Clock.Add(-leads[1]) // before the machines are switched on
+	}
+	return options
+}
 
 // checkDump has the objects of another cluster take the place of new ones. It reports whether the machines come from
 // that cluster, too.
@@ -111,11 +127,7 @@ func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Du
 	if !complete {
 		return nil
 	}
-	var latest time.Time
-	if !in.Clock.IsZero() {
-		latest = in.Clock.Add(-leads[1]) // before the machines are switched on
-	}
-	d, err := dump.Read(files, dump.Options{Release: string(in.Kubernetes), Latest: latest})
+	d, err := dump.Read(files, in.dumpOptions())
 	var wrong *source.Problems
 	switch {
 	case errors.As(err, &wrong):
