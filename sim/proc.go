@@ -231,9 +231,11 @@ func (k *Kernel) coroutine() *coroutine {
 		k.idle = k.idle[:n-1]
 		return c
 	}
-	c := &coroutine{kernel: k}
+	c, busy := &coroutine{kernel: k}, len(k.coroutines) < busyCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
-		c.yield = yield
+		if c.yield = yield; busy {
+			growStack(0)
+		}
 		for {
 			c.runBody()
 			if !yield(struct{}{}) {
@@ -243,6 +245,19 @@ func (k *Kernel) coroutine() *coroutine {
 	})
 	k.coroutines = append(k.coroutines, c)
 	return c
+}
+
+// busyCoroutines is how many coroutines begin with a large stack. chosen: a small cluster has about so many, and each
+// of them serves a request sooner or later; the thousands of a large cluster would waste memory.
+const busyCoroutines = 128
+
+// growStack makes the stack as large as a request needs it. Go copies a stack frame by frame whenever it doubles, so
+// that costs least while the stack is empty.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [12 << 10]byte
+	return frame[i]
 }
 
 // runBody runs the body of the coroutine's process to its end, catching what it panics with: a panic that crossed
