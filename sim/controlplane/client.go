@@ -47,7 +47,8 @@ type restClient struct {
 	transport *hardware.Transport
 	config    ClientConfig
 	address   string
-	limiter   *limiter // nil: no limit
+	release   *api.Release // that its User-Agent names; nil: none
+	limiter   *limiter     // nil: no limit
 	spares    *exchangeSpares
 	resent    bool // it has sent a request a second time
 }
@@ -72,7 +73,7 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	old := err == nil && !release.HTTP2HealthCheck
 	transport := hardware.NewTransport(p, hardware.TransportConfig{NoPings: old})
 	p.Needs(transport.Silence)
-	return &restClient{process: p, transport: transport, config: config, address: address,
+	return &restClient{process: p, transport: transport, config: config, address: address, release: release,
 		spares: spares.(*exchangeSpares)}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -89,12 +88,7 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 // features/known_features.go, WatchListClient).
 func streamsLists(client api.Client) bool {
 	c, ok := client.(*restClient)
-	if !ok {
-		return false
-	}
-	_, version, _ := strings.Cut(c.config.UserAgent, "/")
-	release, _ := api.ParseRelease(version) // nil: a client that names none
-	return release != nil && release.Minor >= 35
+	return ok && c.release != nil && c.release.Minor >= 35
 }
 
 // Handle adds a handler; if the informer has synced, it is told at once of all that is there.

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -151,10 +152,6 @@ func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
 	fs.StringVar(&c.TrustedCAFile, "trusted-ca-file", "", "")
 	fs.BoolVar(&c.ClientCertAuth, "client-cert-auth", false, "")
 	fs.StringVar(&c.Version, "ksim-version", "3.6.6", "")
-	for _, name := range acceptedFlags {
-		fs.String(name, "", "")
-		fs.Lookup(name).NoOptDefVal = "true"
-	}
 }
 
 // parseConfig reads the flags. Errors are those that etcd's command line gives.
@@ -162,6 +159,13 @@ func parseConfig(argv []string) (*Config, error) {
 	c, raw := &Config{}, &rawFlags{}
 	fs := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
 	c.define(fs, raw)
+	for _, arg := range argv { // pflag learns only those of the accepted flags that are given
+		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if slices.Contains(acceptedFlags, name) && fs.Lookup(name) == nil {
+			fs.String(name, "", "")
+			fs.Lookup(name).NoOptDefVal = "true"
+		}
+	}
 	if err := fs.Parse(argv); err != nil {
 		return nil, flagError(err)
 	}

@@ -244,11 +244,15 @@ func (f *found) meta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
 // onlyNamed reports whether an object's metadata has a name and a valid namespace, and nothing else to check. That is
 // so with events, which are most of what is created.
 func onlyNamed(obj metav1.Object) bool {
-	namespace := obj.GetNamespace()
 	return obj.GetName() != "" && obj.GetGenerateName() == "" && obj.GetGeneration() >= 0 &&
 		len(obj.GetLabels())+len(obj.GetAnnotations())+len(obj.GetOwnerReferences())+len(obj.GetFinalizers())+
-			len(obj.GetManagedFields()) == 0 && len(namespace) <= validation.DNS1123LabelMaxLength &&
-		!strings.Contains(namespace, ".") && len(subdomainName(namespace, false)) == 0
+			len(obj.GetManagedFields()) == 0 && plainLabel(obj.GetNamespace())
+}
+
+// plainLabel reports whether a name is a valid DNS label.
+func plainLabel(name string) bool {
+	return len(name) <= validation.DNS1123LabelMaxLength && !strings.Contains(name, ".") &&
+		len(subdomainName(name, false)) == 0
 }
 
 // invalid adds an error for each message.
@@ -281,11 +285,13 @@ func (f *found) immutable(at *field.Path, value, old any) {
 }
 
 func (f *found) label(at *field.Path, value string) {
-	f.invalid(at, value, validation.IsDNS1123Label(value)...)
+	if !plainLabel(value) {
+		f.invalid(at, value, validation.IsDNS1123Label(value)...)
+	}
 }
 
 func (f *found) subdomain(at *field.Path, value string) {
-	f.invalid(at, value, validation.IsDNS1123Subdomain(value)...)
+	f.invalid(at, value, subdomainName(value, false)...)
 }
 
 func (f *found) qualifiedName(at *field.Path, value string) {

@@ -349,7 +349,8 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.Detail})
 		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ErrPull(spec.Image))
 	}
-	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", fmt.Sprintf("Pulling image %q", spec.Image),
+	quoted := strconv.Quote(spec.Image)
+	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", kl.draft.words("Pulling image ", quoted),
 		sim.Event{Level: sim.Detail})
 	took, err := kl.runtime.PullImage(p, spec.Image, b)
 	if err != nil {
@@ -362,9 +363,8 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.Detail})
 		return "ErrImagePull", err
 	}
-	took = took.Round(time.Millisecond)
-	kl.recordIn(in, corev1.EventTypeNormal, "Pulled", fmt.Sprintf(
-		"Successfully pulled image %q in %s (%s including waiting). Image size: 1000000 bytes.", spec.Image, took, took),
-		sim.Event{Level: sim.Detail})
+	span := took.Round(time.Millisecond).String()
+	kl.recordIn(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
+		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.Detail})
 	return "", nil
 }
