@@ -80,6 +80,7 @@ type Request struct {
 	// Of a watch: it begins with the objects that exist, and a bookmark that ends them. Of a list: it stands for that
 	// beginning, and may take as long as a watch.
 	SendInitialEvents bool
+	SkipInitialEvents bool // of a watch without a resourceVersion: it begins with the next change
 	Table             bool // the answer, or each event, has a table of its objects
 
 	// Streams is set for a pod's log, exec, attach and portforward if messages go to and from the kubelet until the

@@ -68,6 +68,7 @@ func (r *Route) listOptions(q *api.Request, release *api.Release) error {
 	q.Limit, q.Continue = max(o.Limit, 0), o.Continue
 	if o.Watch {
 		q.AllowWatchBookmarks, q.SendInitialEvents = o.AllowWatchBookmarks, ptr.Deref(o.SendInitialEvents, false)
+		q.SkipInitialEvents = !ptr.Deref(o.SendInitialEvents, true)
 		q.TimeoutSeconds, q.Limit, q.Within = ptr.Deref(o.TimeoutSeconds, 0), 0, 0
 	}
 	return nil

@@ -118,6 +118,9 @@ func (d *directWatch) end(err error) {
 
 // sendItems tells a watcher of objects that are there when it begins.
 func (q *request) sendItems(w *watcher, items []api.Object) {
+	if q.SkipInitialEvents {
+		return
+	}
 	for _, obj := range items {
 		w.send(&api.WatchEvent{Type: api.Added, Object: obj, Cause: api.CauseOf(q.server.kernel, obj)})
 	}

@@ -14,6 +14,8 @@ package kubeapi
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -159,6 +161,11 @@ func (x *exchange) identify(r *api.Request) error {
 	}
 	if user, groups := header.Get("Impersonate-User"), header["Impersonate-Group"]; user != "" {
 		r.As = &api.Impersonation{User: user, Groups: groups}
+		if slices.ContainsFunc(slices.Sorted(maps.Keys(header)), func(name string) bool {
+			return name == "Impersonate-Uid" || strings.HasPrefix(name, "Impersonate-Extra-")
+		}) {
+			x.warn("ksim impersonates only a user's name and groups, not the UID or extras")
+		}
 	} else if len(groups) > 0 {
 		return apierrors.NewBadRequest(fmt.Sprintf("requested %v without impersonating a user", groups))
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -27,6 +28,9 @@ func (x *exchange) serveWatch() error {
 		x.format.media = mediaJSON
 		return notAcceptable("only the following media types are accepted: application/json, " +
 			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
+	}
+	if x.call.Header.Get("Upgrade") != "" {
+		return apierrors.NewBadRequest("ksim does not model watches over WebSocket")
 	}
 	if err := x.identify(x.request); err != nil {
 		return err
