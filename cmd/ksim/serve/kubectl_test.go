@@ -1,6 +1,7 @@
 package serve_test
 
 import (
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -72,8 +73,10 @@ func TestK9sFollowsTheCluster(t *testing.T) {
 	tmux := programs(t, "tmux")[0]
 	for _, program := range programs(t, "k9s") {
 		t.Run(program, func(t *testing.T) {
-			c, home := simtest.Start(t, simtest.Options{}), t.TempDir()
+			c, home := simtest.Start(t, simtest.Options{Speed: 10}), t.TempDir()
 			c.Env = append(c.Env, "HOME="+home, "K9S_CONFIG_DIR="+home, "K9S_LOGS_DIR="+home)
+			offline := []byte("k9s: {skipLatestRevCheck: true}\n")
+			require.NoError(t, os.WriteFile(home+"/config.yaml", offline, 0o600))
 			c.Run("kubectl run web --image nginx")
 			terminal := func(args ...string) string {
 				return run(t, c, tmux, append([]string{"-S", home + "/tmux"}, args...)...)
