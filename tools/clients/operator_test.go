@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/stretchr/testify/assert"
@@ -73,7 +72,7 @@ func operate(t *testing.T, cluster *rest.Config) {
 // goes on after a control plane node has crashed, and the garbage collector follows its owner references.
 func TestAnOperatorSurvivesALostControlPlaneNode(t *testing.T) {
 	ctrl.SetLogger(logr.Discard())
-	c := simtest.Start(t, simtest.Options{})
+	c := simtest.Start(t, simtest.Options{Speed: 4})
 	c.Setenv()
 	cluster, err := (&envtest.Environment{CRDDirectoryPaths: []string{"testdata"}}).Start()
 	require.NoError(t, err)
@@ -83,15 +82,13 @@ func TestAnOperatorSurvivesALostControlPlaneNode(t *testing.T) {
 		t.Cleanup(func() { <-ended })
 	}
 	c.Run(`echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: books}, size: 2}' | kubectl apply -f -`)
-	c.Run("kubectl wait shop books --for jsonpath={.status.ready}=2")
+	c.Run("kubectl wait shop books --for jsonpath={.status.ready}=2 --timeout 2m")
 	assert.NotEmpty(t, c.Run("kubectl get lease shops -o jsonpath={.spec.holderIdentity}"))
 
 	c.Run("fault crash cp-1")
-	crashed := time.Now()
 	c.Run(`until kubectl patch shop books --type merge -p '{"size": 4}' --request-timeout 2s; do sleep 1; done`)
-	c.Run(`timeout 150 bash -c 'until kubectl get shop books -o yaml --request-timeout 2s | grep "ready: 4"
+	c.Run(`timeout 600 bash -c 'until kubectl get shop books -o yaml --request-timeout 2s | grep "ready: 4"
 		do sleep 1; done'`)
-	t.Log("the operator has done its work", time.Since(crashed).Round(time.Second), "after the crash")
 
 	c.Run("kubectl delete shop books; kubectl wait deployment books --for delete --timeout 2m")
 }

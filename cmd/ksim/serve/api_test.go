@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,7 +47,8 @@ func TestTheAPIAnswersAsARealServer(t *testing.T) {
 	client, server := apiClient(t, c)
 	text, err := os.ReadFile("testdata/api.txt")
 	require.NoError(t, err)
-	var asked, answer string
+	var asked string
+	var answer func() string
 	found := strings.NewReplacer()
 	for line := range strings.Lines(string(text)) {
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); word {
@@ -54,12 +56,12 @@ func TestTheAPIAnswersAsARealServer(t *testing.T) {
 		case "$":
 			c.Run(rest)
 		case "=":
-			assert.Regexp(t, "(?s)"+rest, answer, asked)
-			if m := regexp.MustCompile("(?s)" + rest).FindStringSubmatch(answer); len(m) > 1 {
+			assert.Regexp(t, "(?s)"+rest, answer(), asked)
+			if m := regexp.MustCompile("(?s)" + rest).FindStringSubmatch(answer()); len(m) > 1 {
 				found = strings.NewReplacer("FOUND", m[1])
 			}
 		case "!":
-			assert.NotRegexp(t, rest, answer, asked)
+			assert.NotRegexp(t, rest, answer(), asked)
 		default:
 			asked = line
 			answer = ask(t, client, word, server+found.Replace(rest))
@@ -67,8 +69,9 @@ func TestTheAPIAnswersAsARealServer(t *testing.T) {
 	}
 }
 
-// ask sends "URL | Header: value | body", and returns the status, some headers and the body.
-func ask(t *testing.T, client *http.Client, method, request string) string {
+// ask sends "URL | Header: value | body", and waits for the headers. The function that it returns waits for the body,
+// and returns it after the status and some headers.
+func ask(t *testing.T, client *http.Client, method, request string) func() string {
 	t.Helper()
 	parts := strings.Split(request, " | ")
 	header, body := http.Header{}, ""
@@ -84,9 +87,11 @@ func ask(t *testing.T, client *http.Client, method, request string) string {
 	r.Header = header
 	resp, err := client.Do(r)
 	require.NoError(t, err, request)
-	defer resp.Body.Close()
-	data, err := io.ReadAll(resp.Body)
-	require.NoError(t, err, request)
-	return fmt.Sprintf("%d %s %s %s\n%s", resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header["Warning"],
-		resp.Header["Retry-After"], data)
+	return sync.OnceValue(func() string {
+		defer resp.Body.Close()
+		data, err := io.ReadAll(resp.Body)
+		require.NoError(t, err, request)
+		return fmt.Sprintf("%d %s %s %s\n%s", resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header["Warning"],
+			resp.Header["Retry-After"], data)
+	})
 }

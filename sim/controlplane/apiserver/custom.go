@@ -19,8 +19,8 @@ import (
 
 // Models the API server's part in custom resources (apiextensions-apiserver pkg/apiserver/customresource_handler.go,
 // pkg/controller/status, establish, finalizer, v0.36): definitions are named, established, and deleted after their
-// objects. Rare resources and custom ones have no watch cache: what is read comes from etcd. Leaves out:
-// conversion webhooks, the wait of five seconds that --apiserver-count asks for.
+// objects. Rare resources have no watch cache, and a custom one gets it when a real client first asks for it. Leaves
+// out: conversion webhooks, the wait of five seconds that --apiserver-count asks for.
 
 // custom is what an API server knows of custom resources.
 type custom struct {
@@ -140,9 +140,12 @@ func (s *Server) watchDefinitions() {
 
 // definition returns what makes a custom resource; nil: nothing does (yet).
 func (s *Server) definition(p *sim.Proc, q *request, r *api.Resource) (*knownDefinition, error) {
+	name := r.Plural + "." + r.GVK.Group
+	if c := s.catalog.definitions; q.Outside && c != nil && c.find("", name) != nil { // it needs no quorum
+		return s.establishedBy(name, c.find("", name).kv), nil
+	}
 	live := *q
 	live.client = s.registryOf(api.CustomResourceDefinitions).client
-	name := r.Plural + "." + r.GVK.Group
 	kv, err := live.read(p, []byte(api.CustomResourceDefinitions.Key("", name)))
 	if err != nil || kv == nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -86,4 +87,26 @@ func (q *request) put(p *sim.Proc) (*api.Response, error) {
 // leaves out the request with which the real one asks for the version.
 func (q *request) alwaysConditional() bool {
 	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
+}
+
+// whenCached gives a custom resource its watch cache, and calls next when that has listed or has taken too long.
+func (s *Server) whenCached(r *api.Resource, next func()) {
+	g := s.registryOf(r)
+	if g.cache != nil && g.cache.resource.Namespaced != r.Namespaced { // it was deleted, and defined anew
+		g.cache = nil
+	}
+	fresh := g.cache == nil
+	if s.whenListed(&g.cache, r, next); fresh {
+		s.caches = append(s.caches, g.cache)
+	}
+}
+
+// definitionChanged ends the watches of a custom resource whose definition is gone or has another spec.
+func (s *Server) definitionChanged(ev *cacheEvent) {
+	c := s.catalog.definitions
+	g := s.custom.registries[schema.ParseGroupResource(ev.namesIn(c.resource).name)]
+	if g != nil && g.cache != nil && ev.previous != nil &&
+		(ev.current == nil || c.object(ev.current).GetGeneration() != c.object(ev.previous).GetGeneration()) {
+		g.cache.watchers.closeAll()
+	}
 }

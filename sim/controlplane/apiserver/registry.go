@@ -18,7 +18,7 @@ import (
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
-// of create and update around the storage. Leaves out: creation by update.
+// of create and update around the storage. Leaves out: creation by update, except for real clients.
 
 // optimisticLock is what a writer is told whose object is out of date (registry/store.go OptimisticLockErrorMsg).
 const optimisticLock = "the object has been modified; please apply your changes to the latest version and try again"

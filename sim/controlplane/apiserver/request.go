@@ -201,6 +201,15 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
 	}
+	if r.Outside && r.Resource.Definition != nil && s.options.watchCache {
+		s.whenCached(r.Resource, func() { s.work(call, r) })
+		return
+	}
+	s.work(call, r)
+}
+
+// work answers a request for a resource that is stored.
+func (s *Server) work(call *hardware.Call, r *api.Request) {
 	q := s.newRequest(r)
 	q.call = call
 	if err := q.check(); err != nil {

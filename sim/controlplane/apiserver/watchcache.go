@@ -229,6 +229,9 @@ func (c *watchCache) process(e *raft.Event) {
 	c.index(place, ev.previous, ev.current)
 	c.append(ev)
 	c.watchers.dispatch(&ev)
+	if c == c.server.catalog.definitions {
+		c.server.definitionChanged(&ev)
+	}
 	place.hold(ev.current)
 }
 
