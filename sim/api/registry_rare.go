@@ -134,7 +134,13 @@ func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource s
 		return nil
 	}
 	r.Conform(u)
-	return schema.OpenAPIV3Schema.Validate(u.Object, nil)
+	wrong := schema.OpenAPIV3Schema.Validate(u.Object, nil)
+	for i := range r.Definition.Spec.Versions {
+		if v := &r.Definition.Spec.Versions[i]; v.Storage && v.Name != r.Version.Name {
+			(&Resource{Version: v}).Conform(u)
+		}
+	}
+	return wrong
 }
 
 // Conform gives a custom resource the defaults of its schema, and takes off the fields that the schema does not have.

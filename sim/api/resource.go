@@ -6,6 +6,7 @@ import (
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api/crd"
@@ -136,6 +137,11 @@ func (r *Resource) WarningOf(obj Object) string {
 			}
 		}
 	default:
+		if u, ok := obj.(*unstructured.Unstructured); ok && r == CustomResourceDefinitions {
+			if strategy, _, _ := unstructured.NestedString(u.Object, "spec", "conversion", "strategy"); strategy == "Webhook" {
+				return "ksim does not call conversion webhooks: it converts objects as the strategy None does"
+			}
+		}
 		if r.Definition == nil {
 			return r.Warning()
 		}

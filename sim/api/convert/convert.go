@@ -16,6 +16,10 @@ func Reshapes(apiVersion, kind string) bool {
 		return apiVersion == "discovery.k8s.io/v1beta1"
 	case "CustomResourceDefinition":
 		return apiVersion == "apiextensions.k8s.io/v1beta1"
+	case "PriorityLevelConfiguration":
+		return apiVersion == "flowcontrol.apiserver.k8s.io/v1beta1" || apiVersion == "flowcontrol.apiserver.k8s.io/v1beta2"
+	case "SubjectAccessReview", "LocalSubjectAccessReview":
+		return apiVersion == "authorization.k8s.io/v1beta1"
 	}
 	return false
 }
@@ -28,30 +32,49 @@ func Shape(apiVersion, kind string, raw map[string]any) {
 		delete(spec, "templateGeneration")
 	case !Reshapes(apiVersion, kind):
 	case kind == "Ingress":
-		ingress(spec)
-	case apiVersion == "autoscaling/v1":
-		autoscalerV1(spec)
-		if status, ok := raw["status"].(map[string]any); ok {
-			autoscalerV1Status(status)
-		}
+		move(spec, "backend", "defaultBackend")
+		eachBackend(spec, backend)
 	case kind == "HorizontalPodAutoscaler":
-		autoscalerV2beta1(spec)
-	case kind == "Event":
-		for _, names := range eventFields {
-			move(raw, names[0], names[1])
-		}
+		autoscalerUp(apiVersion, raw)
 	case kind == "EndpointSlice":
 		endpointSlice(raw)
 	case kind == "CustomResourceDefinition":
 		definition(spec)
+	default:
+		in, names := renamed(kind, raw)
+		for _, pair := range names {
+			move(in, pair[0], pair[1])
+		}
 	}
 }
 
-// eventFields has the names that differ between an Event of events.k8s.io and one of the core group
-// (pkg/apis/events/v1/conversion.go).
-var eventFields = [...][2]string{{"regarding", "involvedObject"}, {"note", "message"}, {"deprecatedSource", "source"},
-	{"deprecatedFirstTimestamp", "firstTimestamp"}, {"deprecatedLastTimestamp", "lastTimestamp"},
-	{"deprecatedCount", "count"}, {"reportingController", "reportingComponent"}}
+// renamed is for the kinds whose versions differ only in names. It returns the part of the object that has these
+// fields, and for each field its name in the other version and in the stored one.
+func renamed(kind string, raw map[string]any) (map[string]any, [][2]string) {
+	switch kind {
+	case "Event":
+		return raw, [][2]string{{"regarding", "involvedObject"}, {"note", "message"}, {"deprecatedSource", "source"},
+			{"deprecatedFirstTimestamp", "firstTimestamp"}, {"deprecatedLastTimestamp", "lastTimestamp"},
+			{"deprecatedCount", "count"}, {"reportingController", "reportingComponent"}}
+	case "PriorityLevelConfiguration":
+		return at(at(raw, "spec"), "limited"), [][2]string{{"assuredConcurrencyShares", "nominalConcurrencyShares"}}
+	}
+	return at(raw, "spec"), [][2]string{{"group", "groups"}}
+}
+
+// at returns the map under a key, or nil.
+func at(m map[string]any, key string) map[string]any {
+	inner, _ := m[key].(map[string]any)
+	return inner
+}
+
+// transfer takes a value, if it is there, from one map to another.
+func transfer(from map[string]any, key string, to map[string]any, name string) {
+	if value := from[key]; value != nil {
+		to[name] = value
+	}
+	delete(from, key)
+}
 
 // move takes a value from one key to another if it is there and the other is free.
 func move(m map[string]any, from, to string) {
@@ -72,17 +95,15 @@ func each(list any, do func(map[string]any)) {
 	}
 }
 
-// ingress: pkg/apis/networking/v1beta1/conversion.go.
-func ingress(spec map[string]any) {
-	move(spec, "backend", "defaultBackend")
-	if b, ok := spec["defaultBackend"].(map[string]any); ok {
-		backend(b)
+// eachBackend calls do for every backend of an Ingress (pkg/apis/networking/v1beta1/conversion.go).
+func eachBackend(spec map[string]any, do func(map[string]any)) {
+	if b := at(spec, "defaultBackend"); b != nil {
+		do(b)
 	}
 	each(spec["rules"], func(rule map[string]any) {
-		http, _ := rule["http"].(map[string]any)
-		each(http["paths"], func(path map[string]any) {
-			if b, ok := path["backend"].(map[string]any); ok {
-				backend(b)
+		each(at(rule, "http")["paths"], func(path map[string]any) {
+			if b := at(path, "backend"); b != nil {
+				do(b)
 			}
 		})
 	})
@@ -105,83 +126,6 @@ func backend(b map[string]any) {
 	delete(b, "serviceName")
 	delete(b, "servicePort")
 	b["service"] = service
-}
-
-// autoscalerV1: pkg/apis/autoscaling/v1/conversion.go and, of 80 %, pkg/apis/autoscaling/v1/defaults.go.
-func autoscalerV1(spec map[string]any) {
-	percent, set := spec["targetCPUUtilizationPercentage"]
-	if _, more := spec["metrics"]; !set || more {
-		return
-	}
-	delete(spec, "targetCPUUtilizationPercentage")
-	spec["metrics"] = []any{map[string]any{"type": "Resource", "resource": map[string]any{"name": "cpu",
-		"target": map[string]any{"type": "Utilization", "averageUtilization": percent}}}}
-}
-
-func autoscalerV1Status(status map[string]any) {
-	percent, set := status["currentCPUUtilizationPercentage"]
-	if _, more := status["currentMetrics"]; !set || more {
-		return
-	}
-	delete(status, "currentCPUUtilizationPercentage")
-	status["currentMetrics"] = []any{map[string]any{"type": "Resource", "resource": map[string]any{"name": "cpu",
-		"current": map[string]any{"averageUtilization": percent}}}}
-}
-
-// autoscalerV2beta1: pkg/apis/autoscaling/v2beta1/conversion.go.
-func autoscalerV2beta1(spec map[string]any) {
-	each(spec["metrics"], func(metric map[string]any) {
-		for _, kind := range [...]string{"resource", "containerResource"} {
-			if m, ok := metric[kind].(map[string]any); ok {
-				target(m, "targetAverageUtilization", "averageUtilization", "Utilization")
-				target(m, "targetAverageValue", "averageValue", "AverageValue")
-			}
-		}
-		if m, ok := metric["pods"].(map[string]any); ok {
-			metricName(m, "selector")
-			target(m, "targetAverageValue", "averageValue", "AverageValue")
-		}
-		if m, ok := metric["object"].(map[string]any); ok {
-			move(m, "target", "describedObject")
-			metricName(m, "selector")
-			target(m, "averageValue", "averageValue", "AverageValue")
-			target(m, "targetValue", "value", "Value")
-		}
-		if m, ok := metric["external"].(map[string]any); ok {
-			metricName(m, "metricSelector")
-			target(m, "targetValue", "value", "Value")
-			target(m, "targetAverageValue", "averageValue", "AverageValue")
-		}
-	})
-}
-
-func metricName(m map[string]any, selector string) {
-	name, named := m["metricName"]
-	if !named {
-		return
-	}
-	metric := map[string]any{"name": name}
-	if s, ok := m[selector]; ok {
-		metric["selector"] = s
-	}
-	delete(m, "metricName")
-	delete(m, selector)
-	m["metric"] = metric
-}
-
-// target moves a value into the metric's target; the first that is there says of which type that is.
-func target(m map[string]any, from, to, kind string) {
-	value, set := m[from]
-	if !set {
-		return
-	}
-	delete(m, from)
-	t, _ := m["target"].(map[string]any)
-	if t == nil {
-		t = map[string]any{"type": kind}
-		m["target"] = t
-	}
-	t[to] = value
 }
 
 // endpointSlice: pkg/apis/discovery/v1beta1/conversion.go.

@@ -11,6 +11,10 @@ import "math"
 // PDBV1beta1Label).
 const emptySelects = "pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match"
 
+func selectsNothing() map[string]any {
+	return map[string]any{"matchExpressions": []any{map[string]any{"key": emptySelects, "operator": "Exists"}}}
+}
+
 // Defaults fills in what is left out and meant something else in an older version than in the stored one.
 func Defaults(apiVersion, kind string, raw map[string]any) {
 	spec, _ := raw["spec"].(map[string]any)
@@ -22,8 +26,7 @@ func Defaults(apiVersion, kind string, raw map[string]any) {
 		}
 	case "policy/v1beta1":
 		if s, ok := spec["selector"].(map[string]any); ok && kind == "PodDisruptionBudget" && isEmpty(s) {
-			spec["selector"] = map[string]any{"matchExpressions": []any{
-				map[string]any{"key": emptySelects, "operator": "Exists"}}}
+			spec["selector"] = selectsNothing()
 		}
 	case "admissionregistration.k8s.io/v1beta1":
 		each(raw["webhooks"], func(w map[string]any) {

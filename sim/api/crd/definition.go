@@ -14,7 +14,7 @@ import (
 
 // Models CustomResourceDefinitions (apiextensions-apiserver pkg/apis/apiextensions, pkg/registry/
 // customresourcedefinition, v0.36): names, versions, subresources, columns, validation of the definition itself. Leaves
-// out: conversion webhooks, selectable fields, structural rules beyond types, defaults when an object is read.
+// out: conversion webhooks, structural rules beyond types, defaults when an object is read.
 
 // The conditions of a definition, and the finalizer that keeps it while its objects are deleted.
 const (

@@ -11,6 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/version"
@@ -142,19 +146,35 @@ func named(stored *api.Resource) Resource {
 		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
 }
 
+// OwnKind returns an empty object of a subresource that has a kind of its own, with that kind; nil for all others.
+func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
+	switch subresource {
+	case "scale":
+		return &autoscalingv1.Scale{}, autoscalingv1.SchemeGroupVersion.WithKind("Scale")
+	case "eviction":
+		return &policyv1.Eviction{}, policyv1.SchemeGroupVersion.WithKind("Eviction")
+	case "binding":
+		return &corev1.Binding{}, corev1.SchemeGroupVersion.WithKind("Binding")
+	case "token":
+		return &authenticationv1.TokenRequest{}, authenticationv1.SchemeGroupVersion.WithKind("TokenRequest")
+	}
+	return nil, schema.GroupVersionKind{}
+}
+
 // subresource says which kind and which verbs a subresource has (pkg/registry/*/storage, v1.36).
 func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource, name string) metav1.APIResource {
 	s := metav1.APIResource{Name: name, Kind: of.GVK.Kind, Namespaced: of.Namespaced, Verbs: []string{"create"}}
+	if obj, gvk := OwnKind(name); obj != nil && gvk.Group != "" {
+		s.Group, s.Version, s.Kind = gvk.Group, gvk.Version, gvk.Kind
+	}
 	switch name {
+	case "token":
 	case "binding":
 		s.Kind = "Binding"
 	case "eviction":
-		s.Group, s.Version, s.Kind = "policy", "v1", "Eviction"
 		if release.Minor < evictionV1From {
 			s.Version = "v1beta1"
 		}
-	case "token":
-		s.Group, s.Version, s.Kind = "authentication.k8s.io", "v1", "TokenRequest"
 	case "attach", "exec", "portforward":
 		s.Kind += map[string]string{"attach": "Attach", "exec": "Exec", "portforward": "PortForward"}[name] + "Options"
 		s.Verbs = []string{"create", "get"}
@@ -165,7 +185,6 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 	case "finalize":
 		s.Verbs = []string{"update"}
 	case "scale":
-		s.Group, s.Version, s.Kind = "autoscaling", "v1", "Scale"
 		if of.Definition == nil && gv.Version != "v1" { // each beta version had a Scale of its own
 			s.Group, s.Version = gv.Group, gv.Version
 		}

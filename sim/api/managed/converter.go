@@ -12,23 +12,54 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/value"
 
 	"ksim/sim/api"
+	"ksim/sim/api/convert"
+	"ksim/sim/api/markers"
 )
 
-// converter is all that the library needs to know of a kind. It takes all versions of the kind to have the same fields.
+// converter is all that the library needs to know of a kind. It takes all versions of a custom resource to have the
+// same fields.
 type converter struct {
-	resource *api.Resource
-	schema   typed.ParseableType
+	resource *api.Resource // in the version of the writes
+	stored   *api.Resource
+	markers  markers.Table
+	schemas  map[string]typed.ParseableType // by shapeOf
+}
+
+// shapeOf returns a version if its fields are not those of the stored one, and otherwise "".
+func (c *converter) shapeOf(gv schema.GroupVersion) string {
+	if gv.Empty() {
+		gv = c.resource.GVK.GroupVersion()
+	}
+	if c.resource.Definition == nil && convert.Reshapes(gv.String(), c.resource.GVK.Kind) {
+		return gv.String()
+	}
+	return ""
+}
+
+func (c *converter) schemaOf(obj runtime.Object) typed.ParseableType {
+	shape := c.shapeOf(obj.GetObjectKind().GroupVersionKind().GroupVersion())
+	if _, made := c.schemas[shape]; !made {
+		r := c.resource
+		if shape != "" {
+			r = r.In(schema.FromAPIVersionAndKind(shape, "").GroupVersion())
+		} else if c.shapeOf(schema.GroupVersion{}) != "" {
+			r = c.stored
+		}
+		c.schemas[shape] = schemaOf(r, c.markers)
+	}
+	return c.schemas[shape]
 }
 
 func (c *converter) ObjectToTyped(obj runtime.Object, options ...typed.ValidationOptions) (*typed.TypedValue, error) {
+	s := c.schemaOf(obj)
 	if u, ok := obj.(*unstructured.Unstructured); ok {
-		v, err := c.schema.FromUnstructured(u.Object, options...)
+		v, err := s.FromUnstructured(u.Object, options...)
 		if err != nil { // which mistakes the library has found depends on the order of maps
-			_, err = typed.AsTyped(ordered{value.NewValueInterface(u.Object)}, c.schema.Schema, c.schema.TypeRef, options...)
+			_, err = typed.AsTyped(ordered{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
 		}
 		return v, err
 	}
-	return c.schema.FromStructured(obj, options...)
+	return s.FromStructured(obj, options...)
 }
 
 func (c *converter) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
@@ -37,10 +68,25 @@ func (c *converter) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 }
 
 func (c *converter) ConvertToVersion(obj runtime.Object, to runtime.GroupVersioner) (runtime.Object, error) {
-	if kind := to.(schema.GroupVersion).WithKind(c.resource.GVK.Kind); kind != obj.GetObjectKind().GroupVersionKind() {
-		obj = obj.DeepCopyObject()
-		obj.GetObjectKind().SetGroupVersionKind(kind)
+	is, kind := obj.GetObjectKind().GroupVersionKind(), to.(schema.GroupVersion).WithKind(c.resource.GVK.Kind)
+	if kind == is {
+		return obj, nil
 	}
+	obj = obj.DeepCopyObject()
+	if from, into := c.shapeOf(is.GroupVersion()), c.shapeOf(kind.GroupVersion()); from != into {
+		raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+		if err != nil {
+			return nil, err
+		}
+		if from != "" {
+			convert.Shape(from, kind.Kind, raw)
+		}
+		if into != "" {
+			convert.Unshape(into, kind.Kind, raw)
+		}
+		obj = &unstructured.Unstructured{Object: raw}
+	}
+	obj.GetObjectKind().SetGroupVersionKind(kind)
 	return obj, nil
 }
 

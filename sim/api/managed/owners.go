@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -44,6 +45,7 @@ func NewOwners() *Owners {
 // Write is one write of an object.
 type Write struct {
 	Resource    *api.Resource
+	View        *api.View // the version that the client speaks; nil: the stored one
 	Subresource string
 	Manager     string
 	Time        metav1.Time
@@ -57,6 +59,10 @@ func (o *Owners) Update(w *Write, before Entries) Entries {
 	next := w.New.DeepCopyObject().(api.Object)
 	api.SetDefaults(next)
 	w.Resource.Conform(next)
+	next, err := w.shown(next)
+	if err != nil {
+		return before
+	}
 	result, err := o.run(w, before, next, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Update(live, next, w.Manager)
 	})
@@ -101,13 +107,24 @@ func (w *Write) written() *api.Resource {
 	if w.Scale != nil {
 		return api.Scales()
 	}
+	if w.View != nil {
+		return w.View.Resource
+	}
 	return w.Resource
+}
+
+// shown returns an object in the client's version.
+func (w *Write) shown(obj api.Object) (api.Object, error) {
+	if w.View == nil || w.Scale != nil {
+		return w.Resource.InVersion(obj), nil
+	}
+	return w.View.Show(obj)
 }
 
 // run calls the library with a copy of the old object. It may change next, which is nil for an apply.
 func (o *Owners) run(w *Write, before Entries, next api.Object,
 	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
-	live := w.Resource.New()
+	live := w.written().New()
 	var scale *managedfields.ScaleHandler
 	var err error
 	if w.Scale != nil {
@@ -116,14 +133,16 @@ func (o *Owners) run(w *Write, before Entries, next api.Object,
 			return nil, err
 		}
 	} else if w.Old != nil {
-		live = w.Old.DeepCopyObject().(api.Object)
+		if live, err = w.shown(w.Old.DeepCopyObject().(api.Object)); err != nil {
+			return nil, err
+		}
 	}
 	clock := ranksOf(slices.Concat(before, w.New.GetManagedFields()))
 	if next != nil {
 		next.SetManagedFields(clock.hide(next.GetManagedFields()))
 	}
 	live.SetManagedFields(clock.hide(before))
-	made, err := call(o.manager(w), live)
+	made, err := call(o.manager(w, before), live)
 	if err != nil {
 		return nil, err
 	}
@@ -136,21 +155,21 @@ func (o *Owners) run(w *Write, before Entries, next api.Object,
 	return result, err
 }
 
-func (o *Owners) manager(w *Write) *managedfields.FieldManager {
+func (o *Owners) manager(w *Write, before Entries) *managedfields.FieldManager {
 	r := w.written()
 	c := o.converters[r.GVK]
 	if c == nil || c.resource.Version != r.Version { // a definition may have changed
 		if o.markers == nil {
 			o.markers = markers.Read()
 		}
-		c = &converter{r, schemaOf(r, o.markers)}
+		c = &converter{resource: r, stored: w.Resource, markers: o.markers, schemas: map[string]typed.ParseableType{}}
 		o.converters[r.GVK] = c
 	}
 	version := r.GVK.GroupVersion()
 	filters := map[fieldpath.APIVersion]fieldpath.Filter{}
 	if w.Scale == nil {
-		for _, name := range versionsOf(r) {
-			filters[fieldpath.APIVersion(name)] = ownable(r, w.Subresource)
+		for _, name := range versionsOf(r, before) {
+			filters[fieldpath.APIVersion(name)] = ownable(w.Resource, w.Subresource)
 		}
 	}
 	m, err := managedfields.NewDefaultCRDFieldManager(c, c, c, c, r.GVK, version, w.Subresource, filters)
@@ -158,11 +177,12 @@ func (o *Owners) manager(w *Write) *managedfields.FieldManager {
 	return m
 }
 
-func versionsOf(r *api.Resource) []string {
+// versionsOf returns the versions that a write compares: its own, and those that others have written in.
+func versionsOf(r *api.Resource, before Entries) []string {
 	versions := []string{r.GVK.GroupVersion().String()}
-	if r.Definition != nil {
-		for _, v := range r.Definition.Spec.Versions {
-			versions = append(versions, r.GVK.Group+"/"+v.Name)
+	for _, e := range before {
+		if !slices.Contains(versions, e.APIVersion) {
+			versions = append(versions, e.APIVersion)
 		}
 	}
 	return versions

@@ -300,7 +300,8 @@ func (f *found) event(e *corev1.Event) {
 	if about == "" {
 		about = corev1.NamespaceDefault
 	}
-	if e.Namespace != about && e.Namespace != "kube-system" {
+	anywhere := !e.EventTime.IsZero() && e.InvolvedObject.Namespace != ""
+	if e.Namespace != about && e.Namespace != "kube-system" && !anywhere {
 		f.invalid(field.NewPath("involvedObject").Child("namespace"), e.InvolvedObject.Namespace,
 			"does not match event.namespace")
 	}

@@ -44,8 +44,8 @@ func (q *request) ownershipOf(existing api.Object) *ownership {
 		tracked = q.Managed || bytes.Contains(q.Patch, []byte("managedFields")) ||
 			q.Object != nil && q.Object.GetManagedFields() != nil
 	}
-	o := &ownership{tracked: tracked, Write: managed.Write{Resource: q.Resource, Subresource: q.Subresource,
-		Manager: q.manager(), Time: q.server.now(), Old: existing}}
+	o := &ownership{tracked: tracked, Write: managed.Write{Resource: q.Resource, View: q.View,
+		Subresource: q.Subresource, Manager: q.manager(), Time: q.server.now(), Old: existing}}
 	if tracked && existing != nil {
 		o.before = q.withOwners(existing).GetManagedFields()
 	}
@@ -222,7 +222,7 @@ func (q *request) applied(o *ownership) (api.Object, error) {
 			}
 		}
 	}
-	return next, q.checkName(next)
+	return q.fromPatch(next)
 }
 
 // asStatus returns an error as the client gets it: one without a status is a 500 without a reason.

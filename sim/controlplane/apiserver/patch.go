@@ -69,8 +69,14 @@ func (q *request) checkPatch() error {
 
 // patched returns what a patch other than an apply makes of an object or its scale, which is not changed.
 func (q *request) patched(existing api.Object) (next api.Object, err error) {
+	existing = q.Resource.InVersion(existing)
 	if next = q.Resource.New(); q.Subresource == "scale" {
 		next = api.Scales().New()
+	} else if q.View != nil {
+		next = q.View.New()
+		if existing, err = q.View.Show(existing); err != nil {
+			return nil, apierrors.NewInternalError(err)
+		}
 	}
 	if q.PatchType == types.StrategicMergePatchType {
 		err = q.strategic(existing, next)
@@ -80,7 +86,22 @@ func (q *request) patched(existing api.Object) (next api.Object, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return next, q.checkName(next)
+	return q.fromPatch(next)
+}
+
+// fromPatch checks the name of a patched object, and returns the object in the stored version.
+func (q *request) fromPatch(next api.Object) (api.Object, error) {
+	if err := q.checkName(next); err != nil || q.View == nil || q.Subresource == "scale" {
+		return next, err
+	}
+	read, err := q.View.Store(next)
+	if err == nil && q.validatesFields() {
+		err = q.judgeFields(read.Unknown, nil)
+	}
+	if err != nil {
+		return nil, invalidPatch(string(q.Patch), err)
+	}
+	return read.Object, nil
 }
 
 // checkName refuses a patched object that is not the one of the URL.

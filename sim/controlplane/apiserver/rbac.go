@@ -91,6 +91,9 @@ func actionOf(r *api.Request) action {
 		return action{verb: string(r.Verb), path: path}
 	}
 	a := action{verb: string(r.Verb), group: r.Resource.GVK.Group, resource: r.Resource.Plural, name: r.Name}
+	if r.View != nil {
+		a.group = r.View.GVK.Group
+	}
 	if r.Subresource != "" {
 		a.resource += "/" + r.Subresource
 	}

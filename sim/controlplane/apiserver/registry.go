@@ -14,6 +14,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/metrics"
+	"ksim/sim/api/validation"
 	"ksim/sim/api/warnings"
 )
 
@@ -73,6 +74,9 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 	}
 	err := api.BeforeCreate(q.Resource, obj, api.CreateOptions{Namespace: q.Namespace, Now: q.server.now(),
 		Stream: q.server.random})
+	if err == nil {
+		err = q.checkView(obj, nil)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -231,6 +235,9 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	if err := api.BeforeUpdate(q.Resource, next, existing, q.Subresource); err != nil {
 		return err
 	}
+	if err := q.checkView(next, existing); err != nil {
+		return err
+	}
 	if q.Resource == api.PersistentVolumeClaims && q.Subresource == "" && existing.GetDeletionTimestamp() == nil {
 		if err := q.enforceLimits(next); err != nil {
 			return err
@@ -240,6 +247,18 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 		return err
 	}
 	return q.admitQuota(p, next, existing)
+}
+
+// checkView applies the rules that hold only in the client's version. old is nil for a new object.
+func (q *request) checkView(obj, old api.Object) error {
+	if q.View == nil || q.Resource != api.Events || q.View.GVK.Version != "v1" {
+		return nil
+	}
+	was, _ := old.(*corev1.Event)
+	if wrong := validation.EventV1(obj.(*corev1.Event), was); len(wrong) > 0 {
+		return apierrors.NewInvalid(q.Resource.GVK.GroupKind(), obj.GetName(), wrong)
+	}
+	return nil
 }
 
 func (q *request) conflict(why string) error {

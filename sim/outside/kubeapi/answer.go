@@ -108,7 +108,7 @@ func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Code: int32(resp.Status)})
 	case r.Verb == api.Delete && resp.Object.GetDeletionTimestamp() == nil && !returnsDeleted(r.Resource):
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
-			Name: r.Name, Group: r.Resource.GVK.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
+			Name: r.Name, Group: x.route.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
 	}
 	obj, err := x.transformed(resp.Object, resp.Table)
 	if err != nil {

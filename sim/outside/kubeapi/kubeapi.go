@@ -62,7 +62,7 @@ func Protocol(c *outside.Connection) outside.Handler {
 		if err == nil || x.begun || hardware.IsConnectionError(err) {
 			return err
 		}
-		return x.fail(err)
+		return x.fail(x.inGroup(err))
 	}
 }
 
@@ -81,6 +81,9 @@ func (x *exchange) serve() (err error) {
 		return x.servePath()
 	}
 	if x.request, err = x.route.Request(x.release, x.mapping.Resource); err != nil {
+		return err
+	}
+	if err := x.useVersion(); err != nil {
 		return err
 	}
 	x.warnOfVersion()

@@ -2,31 +2,69 @@ package kubeapi
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"reflect"
+	"slices"
+	"strings"
 
-	authenticationv1 "k8s.io/api/authentication/v1"
-	autoscalingv1 "k8s.io/api/autoscaling/v1"
-	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
+	"ksim/sim/api/convert"
+	"ksim/sim/api/discovery"
 )
+
+// Models requests in a version that is served but not stored (apiserver pkg/endpoints/installer.go,
+// apiextensions-apiserver pkg/apiserver/conversion/nop_converter.go, v0.36). Leaves out: conversion webhooks, protobuf
+// of beta versions, and the Scale of beta versions, which is shown as that of autoscaling/v1.
+
+// eventFields are the fields that select events of events.k8s.io (pkg/apis/events/v1/conversion.go, v1.36).
+var eventFields = [...]string{"regarding.kind", "regarding.namespace", "regarding.name", "regarding.uid",
+	"regarding.apiVersion", "regarding.resourceVersion", "regarding.fieldPath", "reason", "reportingController", "type",
+	"metadata.namespace", "metadata.name"}
+
+// useVersion tells the request which version the URL names.
+func (x *exchange) useVersion() (err error) {
+	r := x.request
+	switch r.View = x.mapping.View(); {
+	case r.View == nil:
+	case r.Subresource == "scale" && r.Verb == api.Update:
+		return failure(501, "", "ksim does not model the Scale of "+x.route.GroupVersion().String()+": use apps/v1")
+	case r.Resource == api.Events && r.FieldSelector != nil:
+		r.FieldSelector, err = r.FieldSelector.Transform(func(name, value string) (string, string, error) {
+			if !slices.Contains(eventFields[:], name) {
+				return "", "", apierrors.NewBadRequest("field label not supported: " + name)
+			}
+			return strings.Replace(name, "regarding", "involvedObject", 1), value, nil
+		})
+	}
+	return err
+}
+
+// inGroup returns an error about an object with the URL's group in place of the stored version's.
+func (x *exchange) inGroup(err error) error {
+	said, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || x.request == nil || x.request.View == nil || said.ErrStatus.Details == nil {
+		return err
+	}
+	status := said.ErrStatus.DeepCopy()
+	d := status.Details
+	rest, named := strings.CutPrefix(status.Message, schema.GroupKind{Group: d.Group, Kind: d.Kind}.String()+" ")
+	if !named || d.Group != x.mapping.Resource.GVK.Group || d.Kind != x.route.Resource {
+		return err
+	}
+	d.Group, status.Message = x.route.Group, x.route.GroupResource().String()+" "+rest
+	return &apierrors.StatusError{ErrStatus: *status}
+}
 
 // special returns an empty object of a subresource that has a kind of its own, with that kind; nil for all others.
 func (x *exchange) special() (api.Object, schema.GroupVersionKind) {
-	switch x.route.Subresource {
-	case "scale":
-		return &autoscalingv1.Scale{}, autoscalingv1.SchemeGroupVersion.WithKind("Scale")
-	case "eviction":
-		return &policyv1.Eviction{}, policyv1.SchemeGroupVersion.WithKind("Eviction")
-	case "binding":
-		return &corev1.Binding{}, corev1.SchemeGroupVersion.WithKind("Binding")
-	case "token":
-		return &authenticationv1.TokenRequest{}, authenticationv1.SchemeGroupVersion.WithKind("TokenRequest")
+	if obj, gvk := discovery.OwnKind(x.route.Subresource); obj != nil {
+		return obj, gvk
 	}
 	return nil, x.mapping.GVK
 }
@@ -40,8 +78,12 @@ func (x *exchange) kind() schema.GroupVersionKind {
 // wireType returns an empty object of the URL's kind and version that can be read from protobuf; nil: there is none.
 func (x *exchange) wireType() message {
 	obj, _ := x.special()
-	if res := x.mapping.Resource; obj == nil && x.mapping.GVK == res.GVK {
+	switch gvk, res := x.mapping.GVK, x.mapping.Resource; {
+	case obj != nil:
+	case gvk == res.GVK:
 		obj = res.New()
+	case convert.Reshapes(gvk.GroupVersion().String(), gvk.Kind):
+		obj = res.In(gvk.GroupVersion()).New()
 	}
 	m, _ := obj.(message)
 	return m
@@ -50,9 +92,12 @@ func (x *exchange) wireType() message {
 // shown returns a stored object in the version of the URL, with its kind. The caller may change the first level of the
 // result. If wireType is not nil, the result has that type.
 func (x *exchange) shown(obj api.Object) (api.Object, error) {
-	if u, ok := obj.(*unstructured.Unstructured); ok {
+	switch u, untyped := x.mapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
+	case x.request.View != nil && x.kind() == x.mapping.GVK:
+		return x.request.View.Show(obj)
+	case untyped:
 		obj = &unstructured.Unstructured{Object: maps.Clone(u.Object)}
-	} else {
+	default:
 		own := reflect.New(reflect.TypeOf(obj).Elem())
 		own.Elem().Set(reflect.ValueOf(obj).Elem())
 		obj = own.Interface().(api.Object)
@@ -67,12 +112,27 @@ func (x *exchange) stored(text []byte) (*api.Decoded, error) {
 		unknown, err := kjson.UnmarshalStrict(text, obj)
 		return &api.Decoded{Object: obj, Unknown: unknown}, err
 	}
-	if x.mapping.GVK != x.mapping.Resource.GVK {
+	if view := x.request.View; view != nil && x.wireType() != nil {
+		obj := view.New()
+		unknown, err := kjson.UnmarshalStrict(text, obj)
+		if err != nil {
+			return nil, err
+		}
+		read, err := view.Store(obj)
+		if err == nil {
+			read.Unknown = unknown
+		}
+		return read, err
+	}
+	if res := x.mapping.Resource; res.Definition == nil && x.wireType() == nil {
 		var raw map[string]any
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &raw); err != nil {
 			return nil, err
 		}
-		x.mapping.Convert(raw)
+		if raw != nil { // the URL says what the body leaves out
+			raw["apiVersion"], raw["kind"] = x.mapping.GVK.ToAPIVersionAndKind()
+			x.mapping.Convert(raw)
+		}
 		text, _ = json.Marshal(raw) // cannot fail: it was JSON
 	}
 	return x.mapping.Decode(text)

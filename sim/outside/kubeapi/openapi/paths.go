@@ -16,10 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
-	"ksim/sim/api/convert"
 	"ksim/sim/api/crd"
 	"ksim/sim/api/discovery"
-	"ksim/sim/outside/kubeapi/wire"
 )
 
 // Models the paths and operations of resources (apiserver pkg/endpoints/installer.go, v0.36). Leaves out: the
@@ -35,11 +33,12 @@ const applyFrom = 16
 
 // endpoint is a resource or a subresource.
 type endpoint struct {
-	gv     schema.GroupVersion
-	of     *discovery.Resource
-	sub    string
-	kind   schema.GroupVersionKind
-	schema string // the name of its kind's; "": it is not about objects
+	gv      schema.GroupVersion
+	of      *discovery.Resource
+	sub     string
+	kind    schema.GroupVersionKind
+	untyped bool   // ksim has no Go type for its kind
+	schema  string // the name of its kind's; "": it is not about objects
 }
 
 // operation is one method of a path.
@@ -59,7 +58,7 @@ func (w *writer) addVersion(v *discovery.Version) {
 	for i := range v.Resources {
 		r := &v.Resources[i]
 		e := &endpoint{gv: v.GroupVersion, of: r, kind: v.WithKind(r.Kind)}
-		e.schema = w.defineKind(e.kind, r.Stored)
+		e.schema = w.defineKind(e)
 		w.addVerbs(e, r.Verbs)
 		for _, s := range r.Subresources {
 			sub := &endpoint{gv: e.gv, of: r, sub: s.Name, kind: v.WithKind(s.Kind)}
@@ -67,40 +66,45 @@ func (w *writer) addVersion(v *discovery.Version) {
 				sub.kind.Group, sub.kind.Version = s.Group, s.Version
 			}
 			if !strings.HasSuffix(s.Kind, "Options") && s.Name != "log" {
-				sub.schema = w.defineKind(sub.kind, r.Stored)
+				sub.schema = w.defineKind(sub)
 			}
 			w.addVerbs(sub, s.Verbs)
 		}
 	}
 }
 
-// defineKind adds the schema of a kind that belongs to a resource or to one of its subresources, and returns its name.
-func (w *writer) defineKind(gvk schema.GroupVersionKind, stored *api.Resource) string {
-	var name string
-	obj, version := wire.New(gvk), gvk.GroupVersion().String()
+// object returns an empty object of the endpoint's kind, in its version.
+func (e *endpoint) object() api.Object {
+	own, _ := discovery.OwnKind(e.sub)
 	switch {
-	case stored != nil && stored.Definition != nil && stored.GVK == gvk:
-		name = w.defineCustom(gvk, stored.Version)
-	case obj != nil:
-		name = w.define(reflect.TypeOf(obj).Elem())
-	case gvk == api.CustomResourceDefinitions.GVK:
-		name = w.define(reflect.TypeFor[crd.Definition]())
-	case untyped(stored) || convert.Reshapes(version, gvk.Kind) || version == "extensions/v1beta1" ||
-		version == "apps/v1beta1": // these two require fewer fields
-		name = w.defineCustom(gvk, &crd.Version{})
-	default:
-		name = w.define(reflect.TypeOf(stored.New()).Elem())
+	case own != nil:
+		return own
+	case e.of.Stored != nil && e.of.Stored.GVK == e.kind:
+		return e.of.Stored.New()
+	case e.of.Stored != nil:
+		return e.of.Stored.In(e.gv).New()
+	case e.kind.Kind == "Binding":
+		return &corev1.Binding{}
 	}
-	w.addKind(name, gvk)
-	return name
+	return &corev1.ComponentStatus{}
 }
 
-func untyped(r *api.Resource) bool {
-	if r == nil {
-		return false
+// defineKind adds the schema of the endpoint's kind, and returns its name.
+func (w *writer) defineKind(e *endpoint) string {
+	var name string
+	stored, obj, version := e.of.Stored, e.object(), e.kind.GroupVersion().String()
+	switch _, e.untyped = obj.(*unstructured.Unstructured); {
+	case stored != nil && stored.Definition != nil && stored.GVK == e.kind:
+		name = w.defineCustom(e.kind, stored.Version)
+	case e.kind == api.CustomResourceDefinitions.GVK:
+		name = w.define(reflect.TypeFor[crd.Definition]())
+	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1": // these two require fewer fields
+		name = w.defineCustom(e.kind, &crd.Version{})
+	default:
+		name = w.define(reflect.TypeOf(obj).Elem())
 	}
-	_, is := r.New().(*unstructured.Unstructured)
-	return is
+	w.addKind(name, e.kind)
+	return name
 }
 
 func (w *writer) addVerbs(e *endpoint, verbs []string) {
@@ -261,12 +265,12 @@ func (w *writer) media(e *endpoint, o *operation) (takes, gives []string) {
 	switch {
 	case o.answer == "":
 		gives = takes
-	case wire.New(e.kind) != nil:
+	case e.of != nil && !e.untyped && !strings.Contains(e.gv.Version, "beta"):
 		gives = append(gives, "application/vnd.kubernetes.protobuf")
 	}
 	if o.method == "patch" {
 		takes = []string{string(types.JSONPatchType), string(types.MergePatchType)}
-		if !untyped(e.of.Stored) {
+		if !e.untyped && e.of.Stored.Definition == nil {
 			takes = append(takes, string(types.StrategicMergePatchType))
 		}
 		if w.minor >= applyFrom {

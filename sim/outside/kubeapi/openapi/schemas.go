@@ -37,7 +37,7 @@ var opaque = map[string]string{
 // definitionNames has upstream's names of the types of package crd, apart from those that it only prefixes.
 var definitionNames = map[string]string{"Definition": "CustomResourceDefinition", "Schema": "JSONSchemaProps",
 	"Validation": "CustomResourceValidation", "Subresources": "CustomResourceSubresources",
-	"Column": "CustomResourceColumnDefinition"}
+	"Column": "CustomResourceColumnDefinition", "SelectableField": "SelectableField"}
 
 func ofDefinition(t reflect.Type) bool {
 	return t.PkgPath() == reflect.TypeFor[crd.Definition]().PkgPath()

@@ -1,0 +1,85 @@
+package convert
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// Models conversion from the stored version to an older one (pkg/apis/*/v1beta1/conversion.go, v1.14 to v1.24). Leaves
+// out: fields that the server set only in the older version, such as a DaemonSet's templateGeneration.
+
+// Unshape is the way back from Shape: it moves fields to where an older version has them. raw is changed.
+func Unshape(apiVersion, kind string, raw map[string]any) {
+	spec := at(raw, "spec")
+	switch {
+	case apiVersion == "policy/v1beta1" && kind == "PodDisruptionBudget":
+		if reflect.DeepEqual(spec["selector"], selectsNothing()) {
+			spec["selector"] = map[string]any{}
+		}
+	case !Reshapes(apiVersion, kind):
+	case kind == "Ingress":
+		eachBackend(spec, backendDown)
+		move(spec, "defaultBackend", "backend")
+	case kind == "HorizontalPodAutoscaler":
+		autoscalerDown(apiVersion, raw)
+	case kind == "EndpointSlice":
+		each(raw["endpoints"], endpointDown)
+	case kind == "CustomResourceDefinition":
+		definitionDown(spec)
+	default:
+		in, names := renamed(kind, raw)
+		for _, pair := range names {
+			move(in, pair[1], pair[0])
+		}
+	}
+}
+
+func backendDown(b map[string]any) {
+	service := at(b, "service")
+	delete(b, "service")
+	transfer(service, "name", b, "serviceName")
+	transfer(at(service, "port"), "number", b, "servicePort")
+	transfer(at(service, "port"), "name", b, "servicePort")
+}
+
+func endpointDown(e map[string]any) {
+	move(e, "deprecatedTopology", "topology")
+	if e["zone"] != nil {
+		transfer(e, "zone", mapAt(e, "topology"), "topology.kubernetes.io/zone")
+	}
+	if node := e["nodeName"]; node != nil {
+		setDefault(mapAt(e, "topology"), "kubernetes.io/hostname", node)
+	}
+}
+
+// definitionDown says once what all versions have in common.
+func definitionDown(spec map[string]any) {
+	var versions []map[string]any
+	each(spec["versions"], func(v map[string]any) { versions = append(versions, v) })
+	if len(versions) == 0 {
+		return
+	}
+	const preserves = "x-kubernetes-preserve-unknown-fields"
+	prunes := slices.ContainsFunc(versions, func(v map[string]any) bool {
+		return at(at(v, "schema"), "openAPIV3Schema")[preserves] != true
+	})
+	spec["version"], spec["preserveUnknownFields"] = versions[0]["name"], !prunes
+	for _, v := range versions {
+		each(v["additionalPrinterColumns"], func(column map[string]any) { move(column, "jsonPath", "JSONPath") })
+		if !prunes {
+			top := maps.Clone(at(at(v, "schema"), "openAPIV3Schema"))
+			delete(top, preserves)
+			v["schema"] = map[string]any{"openAPIV3Schema": top}
+		}
+	}
+	for _, key := range [...]string{"schema", "subresources", "additionalPrinterColumns"} {
+		differs := func(v map[string]any) bool { return !reflect.DeepEqual(v[key], versions[0][key]) }
+		if !slices.ContainsFunc(versions, differs) {
+			for _, v := range versions {
+				transfer(v, key, spec, key)
+			}
+		}
+	}
+	move(spec, "schema", "validation")
+}

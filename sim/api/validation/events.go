@@ -1,0 +1,90 @@
+package validation
+
+import (
+	"reflect"
+
+	corev1 "k8s.io/api/core/v1"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// Models the rules for an Event that is written as events.k8s.io/v1 (pkg/apis/core/validation/events.go, v1.36). Leaves
+// out: that some of them also hold for a core Event with an eventTime.
+
+// EventV1 checks such an Event in its stored form. old is nil if it is created.
+func EventV1(e, old *corev1.Event) field.ErrorList {
+	f := &found{}
+	if !e.EventTime.IsZero() {
+		f.eventReport(e)
+	}
+	if s := e.Series; s != nil && (old == nil || !reflect.DeepEqual(s, old.Series)) {
+		if s.Count < 2 {
+			f.invalid(field.NewPath("series.count"), "", "should be at least 2")
+		}
+		if s.LastObservedTime.IsZero() {
+			f.required(field.NewPath("series.lastObservedTime"), "")
+		}
+	}
+	if old != nil {
+		f.eventUnchanged(e, old)
+		return f.list
+	}
+	if e.EventTime.IsZero() {
+		f.required(field.NewPath("eventTime"), "")
+	}
+	if e.Type != corev1.EventTypeNormal && e.Type != corev1.EventTypeWarning {
+		f.invalid(field.NewPath("type"), "", "has invalid value: "+e.Type)
+	}
+	unset := func(name string, is bool) {
+		if !is {
+			f.invalid(field.NewPath(name), "", "needs to be unset")
+		}
+	}
+	unset("firstTimestamp", e.FirstTimestamp.IsZero())
+	unset("lastTimestamp", e.LastTimestamp.IsZero())
+	unset("count", e.Count == 0)
+	unset("source", e.Source == corev1.EventSource{})
+	return f.list
+}
+
+// eventReport checks who reports what.
+func (f *found) eventReport(e *corev1.Event) {
+	if e.ReportingController == "" {
+		f.required(field.NewPath("reportingController"), "")
+	}
+	for _, wrong := range validation.IsQualifiedName(e.ReportingController) {
+		f.invalid(field.NewPath("reportingController"), e.ReportingController, wrong)
+	}
+	for _, word := range [...][2]string{{"reportingInstance", e.ReportingInstance}, {"action", e.Action},
+		{"reason", e.Reason}} {
+		if word[1] == "" {
+			f.required(field.NewPath(word[0]), "")
+		} else if len(word[1]) > 128 {
+			f.invalid(field.NewPath(word[0]), "", "can have at most 128 characters")
+		}
+	}
+	if len(e.Message) > 1024 {
+		f.invalid(field.NewPath("message"), "", "can have at most 1024 characters")
+	}
+}
+
+// eventUnchanged checks that an update changes only the metadata and the series.
+func (f *found) eventUnchanged(e, old *corev1.Event) {
+	same := func(name string, is, was any) {
+		f.list = append(f.list, apivalidation.ValidateImmutableField(is, was, field.NewPath(name))...)
+	}
+	same("involvedObject", e.InvolvedObject, old.InvolvedObject)
+	same("reason", e.Reason, old.Reason)
+	same("message", e.Message, old.Message)
+	same("source", e.Source, old.Source)
+	same("firstTimestamp", e.FirstTimestamp, old.FirstTimestamp)
+	same("lastTimestamp", e.LastTimestamp, old.LastTimestamp)
+	same("count", e.Count, old.Count)
+	same("type", e.Type, old.Type)
+	same("eventTime", e.EventTime, old.EventTime)
+	same("action", e.Action, old.Action)
+	same("related", e.Related, old.Related)
+	same("reportingController", e.ReportingController, old.ReportingController)
+	same("reportingInstance", e.ReportingInstance, old.ReportingInstance)
+}
