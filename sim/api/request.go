@@ -58,7 +58,7 @@ const (
 type Request struct {
 	Verb        Verb
 	Resource    *Resource // nil: Path is a non-resource URL
-	View        *View     // the version that a real client speaks, if that is not the stored one; Object is in the stored one
+	View        *View     // the client's version if it is not the stored one; Object is in the stored one anyway
 	Subresource string    // "", status, binding, eviction, scale
 	Namespace   string
 	Name        string

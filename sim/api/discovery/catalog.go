@@ -124,6 +124,9 @@ func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 
 func builtin(release *api.Release, gv schema.GroupVersion, stored *api.Resource) Resource {
 	r := named(stored)
+	if gv.Group == "extensions" { // kubectl get all lists its kinds under their newer groups
+		r.Categories = nil
+	}
 	if stored.Review {
 		r.Verbs = []string{"create"}
 		return r

@@ -83,7 +83,7 @@ func (x *exchange) serve() (err error) {
 	if x.request, err = x.route.Request(x.release, x.mapping.Resource); err != nil {
 		return err
 	}
-	if err := x.useVersion(); err != nil {
+	if err := route.UseVersion(x.request, x.mapping); err != nil {
 		return err
 	}
 	x.warnOfVersion()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,29 +20,6 @@ import (
 // Models requests in a version that is served but not stored (apiserver pkg/endpoints/installer.go,
 // apiextensions-apiserver pkg/apiserver/conversion/nop_converter.go, v0.36). Leaves out: conversion webhooks, protobuf
 // of beta versions, and the Scale of beta versions, which is shown as that of autoscaling/v1.
-
-// eventFields are the fields that select events of events.k8s.io (pkg/apis/events/v1/conversion.go, v1.36).
-var eventFields = [...]string{"regarding.kind", "regarding.namespace", "regarding.name", "regarding.uid",
-	"regarding.apiVersion", "regarding.resourceVersion", "regarding.fieldPath", "reason", "reportingController", "type",
-	"metadata.namespace", "metadata.name"}
-
-// useVersion tells the request which version the URL names.
-func (x *exchange) useVersion() (err error) {
-	r := x.request
-	switch r.View = x.mapping.View(); {
-	case r.View == nil:
-	case r.Subresource == "scale" && r.Verb == api.Update:
-		return failure(501, "", "ksim does not model the Scale of "+x.route.GroupVersion().String()+": use apps/v1")
-	case r.Resource == api.Events && r.FieldSelector != nil:
-		r.FieldSelector, err = r.FieldSelector.Transform(func(name, value string) (string, string, error) {
-			if !slices.Contains(eventFields[:], name) {
-				return "", "", apierrors.NewBadRequest("field label not supported: " + name)
-			}
-			return strings.Replace(name, "regarding", "involvedObject", 1), value, nil
-		})
-	}
-	return err
-}
 
 // inGroup returns an error about an object with the URL's group in place of the stored version's.
 func (x *exchange) inGroup(err error) error {

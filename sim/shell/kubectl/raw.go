@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
+	"ksim/sim/api/convert"
 	"ksim/sim/api/route"
 	"ksim/sim/userland/program"
 )
@@ -56,11 +57,11 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 	case r.Resource == nil, r.Verb == api.Get && resp.Object == nil: // a log, or a page behind a proxy
 		return []byte(resp.Body)
 	case r.Verb == api.Get:
-		return append(encode(k.content(resp.Object).Object), '\n')
+		return append(encode(k.contentFor(r, resp.Object)), '\n')
 	default:
 		var items []map[string]any
 		for _, obj := range resp.Items {
-			content := k.content(obj).Object
+			content := k.contentFor(r, obj)
 			delete(content, "apiVersion")
 			delete(content, "kind")
 			items = append(items, content)
@@ -72,9 +73,24 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 		if resp.RemainingItems != nil {
 			metadata["remainingItemCount"] = *resp.RemainingItems
 		}
-		return append(encode(map[string]any{"kind": r.Resource.GVK.Kind + "List",
-			"apiVersion": k.release().Shown(r.Resource), "metadata": metadata, "items": items}), '\n')
+		gvk := r.Resource.GVK
+		if r.View != nil {
+			gvk = r.View.GVK
+		}
+		return append(encode(map[string]any{"kind": gvk.Kind + "List", "apiVersion": gvk.GroupVersion().String(),
+			"metadata": metadata, "items": items}), '\n')
 	}
+}
+
+// contentFor is an object as the server writes it in the version of the URL.
+func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
+	content := k.content(obj).Object
+	if r.View != nil && r.Subresource != "scale" {
+		version := r.View.GVK.GroupVersion().String()
+		convert.Unshape(version, r.View.GVK.Kind, content)
+		content["apiVersion"] = version
+	}
+	return content
 }
 
 // requestOf reads the path of a resource, as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments. A path
@@ -86,10 +102,14 @@ func (k *kubectl) requestOf(method, path string) (*api.Request, error) {
 	}
 	m := asked.Mapping(k.release(), nil)
 	switch {
-	case m == nil || m.Resource.GVK.Group != asked.Group:
+	case m == nil:
 		return &api.Request{Verb: api.Get, Path: path}, nil
 	case asked.Verb == api.Watch:
 		return nil, errors.New("a watch by its URL is not modelled by ksim: use kubectl get --watch")
 	}
-	return asked.Request(k.release(), m.Resource)
+	r, err := asked.Request(k.release(), m.Resource)
+	if err != nil {
+		return nil, err
+	}
+	return r, route.UseVersion(r, m)
 }

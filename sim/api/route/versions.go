@@ -1,0 +1,35 @@
+package route
+
+import (
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+)
+
+// eventFields are the fields that select events of events.k8s.io (pkg/apis/events/v1/conversion.go, v1.36).
+var eventFields = [...]string{"regarding.kind", "regarding.namespace", "regarding.name", "regarding.uid",
+	"regarding.apiVersion", "regarding.resourceVersion", "regarding.fieldPath", "reason", "reportingController", "type",
+	"metadata.namespace", "metadata.name"}
+
+// UseVersion tells a request which version its URL names. Errors: 400 for a field that this version cannot select by,
+// and 501 for what ksim does not model in it.
+func UseVersion(q *api.Request, m *api.Mapping) (err error) {
+	switch q.View = m.View(); {
+	case q.View == nil:
+	case q.Subresource == "scale" && q.Verb == api.Update:
+		return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 501,
+			Message: "the Scale of " + m.GVK.GroupVersion().String() + " is not modelled by ksim: use apps/v1"}}
+	case q.Resource == api.Events && q.FieldSelector != nil:
+		q.FieldSelector, err = q.FieldSelector.Transform(func(name, value string) (string, string, error) {
+			if !slices.Contains(eventFields[:], name) {
+				return "", "", apierrors.NewBadRequest("field label not supported: " + name)
+			}
+			return strings.Replace(name, "regarding", "involvedObject", 1), value, nil
+		})
+	}
+	return err
+}
