@@ -44,6 +44,18 @@ func TestDiscoveryFollowsTheRelease(t *testing.T) {
 	}
 }
 
+func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
+	service := discovery.Service{GroupPriority: 100}
+	service.Group, service.Version = "metrics.k8s.io", "v1beta1"
+	listed := func() string {
+		return discovery.Builtin(api.ReleaseOf(36)).With(nil, []discovery.Service{service}).Answer(discovery.Target{},
+			"application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", "").Body
+	}
+	assert.Contains(t, listed(), `"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`)
+	service.Available = true
+	assert.Contains(t, listed(), `"kind":"PodMetrics"`)
+}
+
 func TestOpenAPIDefinesAllThatItRefersTo(t *testing.T) {
 	thorough.Skip(t)
 	reference := regexp.MustCompile(`"\$ref":"#/(?:definitions|parameters|components/schemas)/([^"]+)"`)

@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -79,7 +78,7 @@ func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery
 	if c.builtin == nil {
 		c.builtin = discovery.Builtin(s.release)
 	}
-	address := net.JoinHostPort(s.options.advertiseAddress, strconv.Itoa(s.options.securePort))
+	address := s.options.advertiseAddress + ":" + strconv.Itoa(s.options.securePort)
 	if t.Core || c.builtin.Version(t.GroupVersion) != nil {
 		call.Reply(c.builtin.Answer(t, r.Accept, address))
 		return

@@ -195,6 +195,6 @@ func (k *kubectl) postRaw(path string) error {
 		k.Printf("%s\n", `{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success","code":201}`)
 		return nil
 	}
-	k.Printf("%s\n", encode(k.content(resp.Object).Object))
+	k.Printf("%s\n", encode(k.contentFor(r, resp.Object)))
 	return nil
 }

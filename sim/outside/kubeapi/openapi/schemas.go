@@ -158,7 +158,7 @@ func (w *writer) use(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
 		return object{}
-	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64]():
+	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64](): // float: only its type is described
 		return object{"type": "number", "format": "double"}
 	case reflect.TypeFor[[]byte]():
 		return object{"type": "string", "format": "byte"}
