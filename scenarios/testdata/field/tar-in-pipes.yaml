@@ -13,6 +13,8 @@ steps:
       tar cf - in | kubectl exec -i web -- tar xmf - -C /tmp
       kubectl exec web -- sh -c 'tar czf - -C /tmp in | tar xzf - -C /var; cat /var/in/deep/a; /var/in/b'
     output: "^one\ntwo$"
+  - {name: kubectl cp asks this first, after: 0s, run: 'kubectl exec web -- test -d /tmp/in'}
+  - {after: 0s, run: 'kubectl exec web -- test -d /tmp/in/b', exit: 1}
   - {after: 0s, run: 'tar cf - in > real.tar; tar tf real.tar', output: "^in/b\nin/deep/a$"}
   - {after: 0s, run: 'tar cf - in', exit: 2, output: Refusing to write archive contents to terminal}
   - {after: 0s, run: 'echo nonsense | tar xf -', exit: 2}

@@ -91,7 +91,11 @@ func (s *Shell) End(p *sim.Proc, io program.Streams) {
 func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io program.Streams) int {
 	inner := New(env, s.Find)
 	r := &runner{Shell: inner, proc: p, cause: p.Kernel().Cause()}
-	r.program(args, io)
+	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins are programs, too
+		r.execute(args, io)
+	} else {
+		r.program(args, io)
+	}
 	s.Login = inner.Login
 	return env.Status
 }
