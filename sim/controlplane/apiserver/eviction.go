@@ -42,6 +42,7 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 	if eviction.DeleteOptions != nil {
 		options = *eviction.DeleteOptions
 	}
+	q.DryRun = q.DryRun || len(options.DryRun) > 0 // kubectl drain says it in the body (propagateDryRun)
 	e := &evicting{request: q, options: options}
 	if err := e.run(p); err != nil {
 		return nil, err

@@ -283,6 +283,22 @@ func TestEvictionTakesFromTheBudgetAndIsThenRefused(t *testing.T) {
 	assert.False(t, retry)
 }
 
+func TestEvictionWithADryRunInItsBodyChangesNothing(t *testing.T) {
+	b := newBench(t).ready()
+	b.runningPod("web-1", "True")
+	b.budget("web", 1, 4, 3)
+	_, err := b.raw(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
+		Name: "web-1", Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "web-1"},
+			DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}})
+	require.NoError(t, err)
+	resp, err := b.get(api.Pods, "web-1")
+	require.NoError(t, err)
+	assert.Nil(t, resp.Object.GetDeletionTimestamp())
+	resp, err = b.get(api.PodDisruptionBudgets, "web")
+	require.NoError(t, err)
+	assert.Empty(t, resp.Object.(*policyv1.PodDisruptionBudget).Status.DisruptedPods)
+}
+
 func TestEvictionSaysWhyTheBudgetRefuses(t *testing.T) {
 	b := newBench(t).ready()
 	b.runningPod("web-1", "True")
