@@ -115,11 +115,13 @@ type Request struct {
 	Discover bool
 }
 
-// Impersonation is somebody whose rights a request is held to instead of its user's (the headers Impersonate-User and
-// Impersonate-Group).
+// Impersonation is somebody whose rights a request is held to instead of its user's (the headers that begin with
+// Impersonate-).
 type Impersonation struct {
 	User   string
 	Groups []string
+	UID    string
+	Extra  map[string][]string
 }
 
 // HTTPPath makes it a hardware.HTTPGet.

@@ -51,6 +51,7 @@ func (s *Server) run(p *sim.Proc) {
 	p.Sleep(at(serve))
 	s.roles = slices.Contains(s.options.authorizationMode, "RBAC")
 	s.rolesKnown = !s.roles
+	s.readStaticTokens()
 	s.rolesMade = s.rolesKnown
 	s.serve()
 	s.finishHooks(hooks, hookPriorityClasses, hookRepair, "bootstrap-controller", "apiservice-registration-controller",

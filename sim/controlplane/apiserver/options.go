@@ -18,6 +18,7 @@ type options struct {
 	advertiseAddress    string
 	securePort          int
 	clientCAFile        string
+	tokenAuthFile       string
 	authorizationMode   []string
 	requestTimeout      time.Duration
 	minRequestTimeout   int
@@ -56,6 +57,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.StringVar(&o.advertiseAddress, "advertise-address", "", "")
 	f.IntVar(&o.securePort, "secure-port", 6443, "")
 	f.StringVar(&o.clientCAFile, "client-ca-file", "", "")
+	f.StringVar(&o.tokenAuthFile, "token-auth-file", "", "")
 	f.StringSliceVar(&o.authorizationMode, "authorization-mode", []string{"AlwaysAllow"}, "")
 	f.DurationVar(&o.requestTimeout, "request-timeout", time.Minute, "")
 	f.IntVar(&o.minRequestTimeout, "min-request-timeout", 1800, "")
@@ -114,10 +116,10 @@ func (o *options) check() error {
 	return o.checkPlugins()
 }
 
-// missingFile looks for the certificates that the server cannot start without, in the order in which it reads them
+// missingFile looks for the files that the server cannot start without, in the order in which it reads them
 // (cmd/kube-apiserver/app/server.go, pkg/controlplane/instance.go, v1.36).
 func (o *options) missingFile(p *hardware.Process) error {
-	for _, path := range [...]string{o.tlsCertFile, o.clientCAFile, o.etcdCAFile, o.etcdCertFile} {
+	for _, path := range [...]string{o.tlsCertFile, o.clientCAFile, o.etcdCAFile, o.etcdCertFile, o.tokenAuthFile} {
 		if path == "" {
 			continue
 		}
@@ -161,7 +163,7 @@ var acceptedFlags = []string{
 	"service-account-signing-endpoint", "service-account-signing-key-file", "show-hidden-metrics-for-version",
 	"storage-backend", "storage-media-type", "strict-transport-security-directives",
 	"tls-cipher-suites", "tls-curve-preferences", "tls-min-version", "tls-private-key-file", "tls-sni-cert-key",
-	"token-auth-file", "tracing-config-file", "v", "vmodule", "watch-cache-sizes",
+	"tracing-config-file", "v", "vmodule", "watch-cache-sizes",
 }
 
 // acceptedSwitches are real flags without a value that change nothing here.

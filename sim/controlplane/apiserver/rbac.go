@@ -121,7 +121,8 @@ func (s *Server) may(p *sim.Proc, who subject, a action) (bool, error) {
 
 // decide is may with the reason why something is allowed (RBACAuthorizer.Authorize).
 func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reason string, err error) {
-	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || open(a, who.known()) {
+	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || open(a, who.known()) ||
+		slices.Contains(s.options.authorizationMode, "AlwaysAllow") {
 		return true, "", nil
 	}
 	err = s.visitRules(p, who, a.namespace, func(b *binding, rules []rbacv1.PolicyRule) (enough bool) {

@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"encoding/base64"
+	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -170,7 +171,11 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 // userOf is who has sent a request, with his groups: a certificate of kubeadm names them.
 func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	if who, held := subjectOf(r); held {
-		return authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
+		info := authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
+		if r.As != nil {
+			info.UID, info.Extra = r.As.UID, extraAs[authenticationv1.ExtraValue](r.As.Extra)
+		}
+		return info
 	}
 	info := authenticationv1.UserInfo{Username: r.User, Groups: []string{authenticatedGroup}}
 	switch {
@@ -182,6 +187,18 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 		info.Groups = []string{mastersGroup, authenticatedGroup}
 	}
 	return info
+}
+
+// extraAs converts the extra attributes of a user: each API group has a type of its own for them.
+func extraAs[To, From ~[]string](extra map[string]From) map[string]To {
+	if len(extra) == 0 {
+		return nil
+	}
+	converted := map[string]To{}
+	for key, values := range extra { // any order: fills a map
+		converted[key] = To(values)
+	}
+	return converted
 }
 
 // authenticate finds out whose token a request has, and returns the request as that user's. It may ask to be taken for
@@ -196,7 +213,8 @@ func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error)
 	r.User = status.User.Username
 	who := subject{r.User, status.User.Groups}
 	if r.As == nil {
-		r.As = &api.Impersonation{User: who.name, Groups: who.groups}
+		r.As = &api.Impersonation{User: who.name, Groups: who.groups, UID: status.User.UID,
+			Extra: extraAs[[]string](status.User.Extra)}
 		return r, nil
 	}
 	a := action{verb: "impersonate", resource: "users", name: r.As.User}
@@ -210,8 +228,28 @@ func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error)
 	return r, nil
 }
 
-// reviewToken says whose token it is. What is no token of a ServiceAccount of this cluster is nobody's.
+// readStaticTokens reads the file of --token-auth-file, whose lines are: token,user,uid,"group,group" (apiserver
+// pkg/authentication/token/tokenfile). A real server does not start with a malformed line; this one skips it.
+func (s *Server) readStaticTokens() {
+	if s.options.tokenAuthFile == "" {
+		return
+	}
+	text, _ := s.process.ReadFile(s.options.tokenAuthFile) // the server has not started without it
+	s.staticTokens = map[string]authenticationv1.UserInfo{}
+	for line := range strings.Lines(string(text)) {
+		if row, err := csv.NewReader(strings.NewReader(line)).Read(); err == nil && len(row) >= 3 && row[0] != "" {
+			groups := strings.FieldsFunc(append(row, "")[3], func(r rune) bool { return r == ',' })
+			s.staticTokens[row[0]] = authenticationv1.UserInfo{Username: row[1], UID: row[2],
+				Groups: append(groups, authenticatedGroup)}
+		}
+	}
+}
+
+// reviewToken says whose token it is: of a user in --token-auth-file, of a ServiceAccount, or nobody's.
 func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec) authenticationv1.TokenReviewStatus {
+	if user, ok := s.staticTokens[spec.Token]; ok {
+		return authenticationv1.TokenReviewStatus{Authenticated: true, User: user}
+	}
 	var claims tokenClaims
 	parts := strings.Split(spec.Token, ".")
 	if len(parts) != 3 || parts[0] != s.tokenHeader() {

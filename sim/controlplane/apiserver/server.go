@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/pod-security-admission/policy"
 
@@ -64,7 +65,8 @@ type Server struct {
 	etcdHealth, etcdReadiness *etcdCheck
 	doneHooks                 map[string]bool
 	hooksDone                 bool
-	roles                     bool // --authorization-mode has RBAC
+	staticTokens              map[string]authenticationv1.UserInfo // of --token-auth-file
+	roles                     bool                                 // --authorization-mode has RBAC
 	rolesKnown, rolesMade     bool
 	terminating               bool
 }

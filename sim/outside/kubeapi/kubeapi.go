@@ -12,10 +12,10 @@
 package kubeapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
+	"net/url"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -162,17 +162,27 @@ func (x *exchange) identify(r *api.Request) error {
 	if r.UserAgent = header.Get("User-Agent"); r.UserAgent == "" {
 		r.UserAgent = x.call.Client()
 	}
-	if user, groups := header.Get("Impersonate-User"), header["Impersonate-Group"]; user != "" {
-		r.As = &api.Impersonation{User: user, Groups: groups}
-		if slices.ContainsFunc(slices.Sorted(maps.Keys(header)), func(name string) bool {
-			return name == "Impersonate-Uid" || strings.HasPrefix(name, "Impersonate-Extra-")
-		}) {
-			x.warn("ksim impersonates only a user's name and groups, not the UID or extras")
+	r.As, err = impersonation(header)
+	return err
+}
+
+// impersonation returns the user that a client wants to be taken for, nil if there is none.
+func impersonation(header outside.Header) (*api.Impersonation, error) {
+	as := &api.Impersonation{User: header.Get("Impersonate-User"), Groups: header["Impersonate-Group"],
+		UID: header.Get("Impersonate-Uid"), Extra: map[string][]string{}}
+	for name, values := range header { // any order: fills a map
+		if key, ok := strings.CutPrefix(strings.ToLower(name), "impersonate-extra-"); ok {
+			plain, _ := url.PathUnescape(key) // a malformed key is kept as it is
+			as.Extra[cmp.Or(plain, key)] = values
 		}
-	} else if len(groups) > 0 {
-		return apierrors.NewBadRequest(fmt.Sprintf("requested %v without impersonating a user", groups))
 	}
-	return nil
+	switch {
+	case as.User != "":
+		return as, nil
+	case len(as.Groups) > 0 || as.UID != "" || len(as.Extra) > 0:
+		return nil, apierrors.NewBadRequest(fmt.Sprintf("requested %v without impersonating a user", as.Groups))
+	}
+	return nil, nil
 }
 
 // do sends a request to the server and waits for the answer, whose warnings it keeps.

@@ -178,7 +178,9 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 			r.User = "kubernetes-admin"
 		}
 	case a.token != "":
-		r.As = accountOf(a.token)
+		if r.As = accountOf(a.token); r.As == nil { // the server may know it from --token-auth-file
+			r.Token = a.token
+		}
 	}
 	return r, write, nil
 }
@@ -186,7 +188,7 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 // kubeletClient is the API server's certificate for kubelets; it is one of an administrator (kubeadm's certlist.go).
 const kubeletClient = "kube-apiserver-kubelet-client"
 
-// accountOf is the ServiceAccount that a token was made for.
+// accountOf is the ServiceAccount that a token was made for; nil: it is another kind of token.
 func accountOf(token string) *api.Impersonation {
 	var claims struct {
 		Subject string `json:"sub"`
@@ -197,7 +199,7 @@ func accountOf(token string) *api.Impersonation {
 			return &api.Impersonation{User: claims.Subject}
 		}
 	}
-	return &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
+	return nil
 }
 
 // header is the head of an answer, as curl -i shows it.
