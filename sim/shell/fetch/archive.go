@@ -81,15 +81,22 @@ func tar(c *call) int {
 		return c.Failf(trouble, "tar: %s: Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now",
 			*dir)
 	}
-	return a.unpack(c, f.Args(), func(m member) bool {
+	return a.unpack(c, f.Args(), func(m member) error {
 		if *list || *verbose {
 			c.Printf("%s\n", m.path)
 		}
 		parts := strings.Split(m.path, "/")
 		if *list || len(parts) <= *strip {
-			return true
+			return nil
 		}
-		return save(c, path.Join(*dir, path.Join(parts[*strip:]...)), m.content, m.runs) == nil
+		name := path.Join(*dir, path.Join(parts[*strip:]...))
+		if m.content != nil && c.Env.IsDir(c.Env.Path(name)) {
+			return errors.New("Cannot open: File exists")
+		}
+		if save(c, name, m.content, m.runs) != nil {
+			return errors.New("Cannot write: No space left on device")
+		}
+		return nil
 	})
 }
 
@@ -157,7 +164,7 @@ func (a *archive) store(c *call, file string, verbose, zipped bool) error {
 }
 
 // unpack does something with each member that is wanted, all if none is named.
-func (a *archive) unpack(c *call, wanted []string, do func(member) bool) int {
+func (a *archive) unpack(c *call, wanted []string, do func(member) error) int {
 	found := map[string]bool{}
 	for _, m := range a.members {
 		take := len(wanted) == 0
@@ -166,9 +173,11 @@ func (a *archive) unpack(c *call, wanted []string, do func(member) bool) int {
 				take, found[name] = true, true
 			}
 		}
-		if take && !do(m) {
-			return c.Failf(2, "tar: %s: Cannot write: No space left on device\ntar: Exiting with failure status due to "+
-				"previous errors", m.path)
+		if !take {
+			continue
+		}
+		if err := do(m); err != nil {
+			return c.Failf(2, "tar: %s: %v\ntar: Exiting with failure status due to previous errors", m.path, err)
 		}
 	}
 	for _, name := range wanted {
