@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -407,15 +408,17 @@ func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 		if c.State == Running {
 			r.kill(c, 137, "")
 		}
-		r.machine.Disk().Remove(rootDir + c.ID)
-		for i, other := range c.pod.containers {
-			if other == c {
-				c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...)
-				break
-			}
-		}
-		c.removeLog()
+		c.remove()
 		r.changed()
 		return nil
 	})
+}
+
+// remove takes a container out of its pod, with its files and its log.
+func (c *Container) remove() {
+	c.runtime.machine.Disk().Remove(rootDir + c.ID)
+	if i := slices.Index(c.pod.containers, c); i >= 0 {
+		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...) // others may be reading the old list
+	}
+	c.removeLog()
 }

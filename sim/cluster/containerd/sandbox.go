@@ -85,13 +85,11 @@ func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 		if s == nil {
 			return nil
 		}
-		kept := pod.containers[:0:0]
 		for _, c := range pod.containers {
-			if c.SandboxID != id {
-				kept = append(kept, c)
+			if c.SandboxID == id {
+				c.remove()
 			}
 		}
-		pod.containers = kept
 		for i, other := range pod.sandboxes {
 			if other == s {
 				pod.sandboxes = append(pod.sandboxes[:i:i], pod.sandboxes[i+1:]...)
