@@ -15,7 +15,7 @@ func (s *Spares[T]) Take() *T {
 		return new(T)
 	}
 	value := s.values[n-1]
-	s.values = s.values[:n-1]
+	s.values[n-1], s.values = nil, s.values[:n-1]
 	return value
 }
 

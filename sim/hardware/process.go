@@ -185,6 +185,7 @@ func (p *Process) Exit(code int, why string) {
 // ended does what the operating system does after the end of a process.
 func (p *Process) ended(status ExitStatus) {
 	p.alive, p.status = false, status
+	p.view, p.onTerm, p.needs = nil, nil, nil // many keep a dead process, and would keep all its memory with it
 	p.sockets.abandon()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: deletes what belongs to the dead process

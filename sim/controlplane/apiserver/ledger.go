@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -93,6 +94,14 @@ func (f *family) end(in *intent) {
 	first := f.intents[in.name]
 	if first != nil {
 		f.drop(in.name, first, func(other *intent) bool { return other == in })
+	}
+}
+
+// forgetLost drops old writes that never had an answer. Each keeps the server that has sent it in memory.
+func (f *family) forgetLost() {
+	const old = time.Hour               // chosen: a write that is committed later than that only lacks its cause in the trace
+	for key, first := range f.intents { // any order: each key by itself
+		f.drop(key, first, func(in *intent) bool { return f.kernel.Now().Sub(in.sent) > old })
 	}
 }
 

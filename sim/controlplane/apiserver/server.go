@@ -122,7 +122,9 @@ func Main(p *hardware.Process, argv []string, version string) {
 		p.Exit(1, err.Error())
 		return
 	}
-	familyOf(p.Kernel()).start(p, release, argv)
+	f := familyOf(p.Kernel())
+	f.forgetLost()
+	f.start(p, release, argv)
 }
 
 func (f *family) start(p *hardware.Process, release *api.Release, argv []string) {
