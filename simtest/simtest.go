@@ -57,7 +57,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if err := cli.Checked(func() {
 		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
 		in := driver.Live(cmp.Or(o.Scenario, "sandbox"))
-		in.Moment.Script, in.Moment.Judged = true, true
+		in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
 		c.session = driver.Open(in)
 		c.server = cli.Got(serve.Listen(c.session, ""))
 	}); err != nil {

@@ -35,7 +35,7 @@ func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Se
 	in := o.Live(word)
 	o.Save.Check([]cli.Input{in})
 	s.WarnOfLeftOut(in.Scenario)
-	in.Moment.Script, in.Moment.Judged = true, s.Command.Name() == "test"
+	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, s.Command.Name() == "test"
 	f := o.Open(in)
 	server, err := serve.Listen(f, folder)
 	cli.Refuse(err != nil, "%v", err)

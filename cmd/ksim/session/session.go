@@ -45,6 +45,7 @@ type Options struct {
 	OnPage  bool     // of the site: its reader has no command line
 	// Script is true if no person types. Only the shell of a person tells of jobs, and has a history.
 	Script bool
+	Untold bool          // nobody asks for Report, so the past of objects is not kept: it would grow for hours
 	Judged bool          // the run follows the scenario's expectations, for Conclude
 	Acts   []Act         // that were done before At
 	At     time.Duration // when the session opens
@@ -186,6 +187,9 @@ func (s *Session) start() (*Run, error) {
 		return nil, err
 	}
 	r.Session(spec.Admin).Prompt = !s.options.Script
+	if s.options.Untold {
+		return &Run{run: r, start: r.Start}, nil
+	}
 	return begun(r), nil
 }
 
