@@ -58,7 +58,7 @@ var (
 	parts   = regexp.MustCompile(ksim)
 )
 
-const ksim = `(ksim (\w+) ?([\w-]*)(?: --at (\w+))?)`
+const ksim = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
 
 // render turns a document into HTML. Links lead to other pages of the site, and so do commands that one of them runs.
 func (w *writer) render(d *document) template.HTML {
