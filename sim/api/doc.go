@@ -2,8 +2,8 @@
 // stored, defaulted, checked and patched, how to ask for them, and how releases differ.
 //
 // It leaves out everything that acts: the server is in sim/controlplane/apiserver. Objects are those of k8s.io/api;
-// kinds that no part of the cluster acts on are only stored. Conversion between versions of a group is a change of
-// apiVersion.
+// kinds that no part of the cluster acts on are only stored. Each kind is stored in one version, and a View shows it in
+// another one.
 //
 // What always holds: an object that came from here is shared and is not changed; the same bytes decode to equal
 // objects; stored bytes do not hold the resourceVersion; nothing here keeps state between calls except a Codec, which

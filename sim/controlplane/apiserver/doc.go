@@ -1,9 +1,9 @@
-// Package apiserver models kube-apiserver: the REST verbs on stored objects, admission, the watch cache of each
-// resource, health, the kubernetes Service's endpoints, compaction, start-up and termination.
+// Package apiserver models kube-apiserver: the REST verbs on stored objects, discovery, RBAC, admission, the watch
+// cache of each resource, health, the kubernetes Service's endpoints, compaction, start-up and termination.
 //
-// It leaves out: authentication and authorization beyond who is refused while the server starts up, priority and
-// fairness and limits of requests in flight, aggregation, snapshots of the watch cache, and the processor time that a
-// request takes.
+// It leaves out: authentication other than by certificates and tokens, authorization of the system's own components,
+// priority and fairness and limits of requests in flight, aggregation, snapshots of the watch cache, and the processor
+// time that a request takes.
 //
 // What always holds: the objects are in etcd and nowhere else; a write is acknowledged when etcd has committed it; of
 // two writers of one version one gets a conflict; a watch delivers every change of what it selects, in the order of
