@@ -66,8 +66,8 @@ func (in *Cluster) dumpOptions() dump.Options {
 	return options
 }
 
-// checkDump has the objects of another cluster take the place of new ones. It reports whether the machines come from
-// that cluster, too.
+// checkDump starts the cluster with the objects of another one, instead of new ones. It reports whether the machines
+// come from that cluster, too.
 func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
 	place, key := c.Place(&in.Dump), "dump"
 	if in.From != "" {

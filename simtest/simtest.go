@@ -31,8 +31,8 @@ type Options struct {
 	// when the test ends. "": three control plane nodes and three workers.
 	Scenario string
 	Set      []string // parameters or fields of the cluster, as for --set: workers=6
-	// Speed is how many times as fast as in life time passes; 0 means 1. With OnDemand it passes only while somebody
-	// waits, as at --speed 0.
+	// Speed is the number of virtual seconds in a real one; 0 means 1. With OnDemand, time passes only while a client or a
+	// command waits, as at --speed 0.
 	Speed float64
 	Save  string // a file for the session, which ksim run replays; "": none
 }

@@ -23,7 +23,7 @@ import (
 
 // The commands in this file open a cluster to real programs: ksim serve and ksim test.
 
-// clientOptions is what both are asked.
+// clientOptions are the flags that both commands have.
 type clientOptions struct {
 	cli.Driver
 	Speed cli.Speed
@@ -166,7 +166,8 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	cli.Verdict(result.Verdict != scenarios.Fail)
 }
 
-// statusOf returns the exit status of a command as a shell has it: 128 and its number for a signal.
+// statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's
+// number.
 func statusOf(failed *exec.ExitError) int {
 	if status, known := failed.Sys().(syscall.WaitStatus); known && status.Signaled() {
 		return 128 + int(status.Signal())

@@ -109,7 +109,7 @@ func (c *Connection) find(number int) *Call {
 	return nil
 }
 
-// Wait says what a client waits for. If time stands still, it passes for the sake of clients that wait.
+// Wait says what a client waits for. At speed 0, time passes only while a client waits.
 type Wait int
 
 // What a client can wait for.

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// ReadInBackground has a read from the terminal fail if ksim is a background job. Otherwise it would be stopped.
+// ReadInBackground makes reads from the terminal fail if ksim is a background job. Otherwise they would stop ksim.
 func ReadInBackground() { signal.Ignore(syscall.SIGTTIN) }

@@ -26,7 +26,7 @@ type Driver struct {
 	Watched bool   // from the start, though there may be a drill, too
 }
 
-// Speed is how many times as fast as in life time passes. It is the value of a flag.
+// Speed is the value of --speed: the virtual seconds that pass in one real second.
 type Speed float64
 
 // Set reads the flag.

@@ -175,7 +175,7 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
-// WarnOfLeftOut tells somebody who is about to work on the copy of a cluster which parts of its etcd snapshot it lacks.
+// WarnOfLeftOut warns of the parts of an etcd snapshot that the copy of its cluster lacks.
 func (s *Streams) WarnOfLeftOut(scenario *scenarios.Scenario) {
 	if scenario.Dump != nil {
 		for _, note := range scenario.Dump.LeftOut {

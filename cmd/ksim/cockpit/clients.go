@@ -13,7 +13,7 @@ type Clients struct {
 	Lines []string // for a shell, so that its programs find the cluster
 }
 
-// TooFast warns of time that passes faster than in life.
+// TooFast is the warning for speeds above real time.
 const TooFast = "Clients with a lease of their own may lose it."
 
 // serve answers real clients for some real time, or until enough returns true. If the cluster plays, time passes here,

@@ -52,7 +52,7 @@ func newKeys() (*keys, error) {
 		encode("CERTIFICATE", authority.Leaf.Raw), encode("CERTIFICATE", client.Leaf.Raw), encode("PRIVATE KEY", key)}, err
 }
 
-// issue makes a key and a certificate for it; by nil: it signs itself.
+// issue makes a key and a certificate for it. If by is nil, the certificate is self-signed.
 func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -82,7 +82,8 @@ type Folder struct {
 // user is the only user in the kubeconfig.
 const user = "ksim-admin"
 
-// ours reports whether ksim has written a kubeconfig file, and nobody has added a user to it. Only then it is replaced.
+// ours reports whether ksim has written a kubeconfig file, and nobody has added a user to it. Only such a file may be
+// replaced.
 func ours(path string) bool {
 	var config struct{ Users []struct{ Name string } }
 	text, err := os.ReadFile(path)

@@ -18,14 +18,14 @@ const (
 	slice = 20 * time.Millisecond
 )
 
-// Run lets time pass until the context ends, or the longest possible run does: speed times as fast as in life, or as
-// fast as the computer can if that is less. At speed 0, time passes only while a typed command runs, a client waits for
-// an answer, or a watch of one object is open. after is called after each slice of time, and may be nil.
+// Run lets time pass until the context ends or the run reaches its greatest length. It plays speed virtual seconds in
+// each real one, if the computer is fast enough. At speed 0, time passes only while a typed command runs, a client
+// waits for an answer, or a watch of one object is open. after is called after each slice of time, and may be nil.
 func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	c := &s.clock
-	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // the caller has had time pass, or stand
+	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // the caller has changed the pace
 		c.speed, c.last, c.owed = speed, time.Now(), 0
 	}
 	defer func() { c.left = s.session.Now() }()
@@ -44,7 +44,7 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
-		case <-s.Arrived():
+		case <-s.inbox.filled:
 			if speed > 0 { // a message gets the time at which it has arrived
 				s.pass(c, speed, func() bool { return false })
 			}

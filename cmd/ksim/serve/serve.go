@@ -87,10 +87,7 @@ func (s *Server) Close() {
 	s.Folder.remove()
 }
 
-// Arrived has a value when Deliver has something to do.
-func (s *Server) Arrived() <-chan struct{} { return s.inbox.filled }
-
-// Do has the goroutine of the session call a function, between two events. Any goroutine may call it.
+// Do runs a function on the goroutine of the session, between two events. Any goroutine may call Do.
 func (s *Server) Do(fn func()) { s.inbox.put(fn) }
 
 // Deliver gives the session what clients have done since the last call, and makes the ports and connections behave as
@@ -117,7 +114,8 @@ func (s *Server) Deliver() {
 	}
 }
 
-// adopt serves the session's present run. Connections of another run have no end in it, and its own have no client.
+// adopt switches to the session's current run. It resets the real connections, which belong to the previous run, and
+// closes the run's simulated connections, which have no real client.
 func (s *Server) adopt() {
 	first := s.run == nil
 	s.run = s.session.Run

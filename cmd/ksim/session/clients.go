@@ -42,7 +42,7 @@ func (r *Run) SameAddress(a, b string) bool {
 	return errA == nil && errB == nil && portA == portB && m != nil && m == r.run.Cluster.Machine(hostB)
 }
 
-// Rest returns how long nothing happens from now on.
+// Rest returns the time until the next event.
 func (r *Run) Rest() time.Duration {
 	if at, more := r.run.NextAt(); more {
 		return r.passed() + at - r.Now()
@@ -50,7 +50,7 @@ func (r *Run) Rest() time.Duration {
 	return time.Hour
 }
 
-// Begun returns the steps that have begun, typed commands among them, except for the first few, which are known.
+// Begun returns the steps and typed commands that have begun. It skips as many as the caller knows already.
 func (r *Run) Begun(known int) []scenarios.StepResult { return r.run.Begun(known) }
 
 // TypeBeside is Type, but the scenario's steps go on.

@@ -135,8 +135,8 @@ func (s *Session) Replay(file string) string {
 	return "ksim drill " + s.word() + " --session " + printable.Quoted(file)
 }
 
-// copiedFrom returns how a scenario in a file names the files that the cluster is a copy of. A scenario cannot name
-// those outside its folder: these are returned for a command line, because the user has to copy them.
+// copiedFrom returns the names by which a saved scenario refers to the cluster's dump or snapshot. A scenario cannot
+// name files outside its folder, so the user has to copy these. They are returned, too, for a command line.
 func (s *Session) copiedFrom(file string) (names, outside []string) {
 	folder, _ := filepath.Abs(filepath.Dir(file)) // without a working directory, all files count as outside
 	for _, path := range s.Scenario.CopiedFrom() {

@@ -34,8 +34,8 @@ import (
 // JSON, in any version that a kind has had. Leaves out: decryption, CBOR, protobuf of alpha versions and of the kinds
 // in reshaped.
 
-// Read returns the text of a snapshot. The objects may have so many bytes at most, in the file and in the text.
-// Errors: the file is cut off or damaged, or it has too many objects, or none.
+// Read returns the text of a snapshot. most limits the bytes of the objects, both in the file and in the text. Errors:
+// the file is cut off or damaged, or it has too many objects, or none.
 func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	tooMany := fmt.Errorf("the objects in the etcd snapshot have more than %d bytes, which is the limit", most)
 	const perKey = 100 // chosen: about what a key costs in a map

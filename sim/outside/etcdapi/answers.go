@@ -50,8 +50,8 @@ func hasWritten(txn *raft.TxnResponse) bool {
 	})
 }
 
-// withRevisions gives each operation of a transaction the header that the member does not spend time on. It has only a
-// revision: the old one before the transaction's first write, and the final one from then on.
+// withRevisions gives each operation of a transaction its header, which the member leaves out to save time. The header
+// has only a revision: the old one before the transaction's first write, and the final one from then on.
 func withRevisions(txn *raft.TxnResponse, revision *int64, final int64) *raft.TxnResponse {
 	filled := &raft.TxnResponse{Header: txn.Header, Succeeded: txn.Succeeded}
 	for _, op := range txn.Responses {

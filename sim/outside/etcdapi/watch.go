@@ -59,7 +59,7 @@ func (s *watchStream) serve(p *sim.Proc) error {
 	}
 }
 
-// owe counts what the client is still to be told, and notes what it waits for.
+// owe counts the answers that the client has yet to get, and notes what the client waits for.
 func (s *watchStream) owe(more int) {
 	switch s.owed += more; {
 	case s.owed > 0:

@@ -62,7 +62,7 @@ func (w *watch) receive(message any) {
 	}
 }
 
-// waitsFor tells a client that waits for a change of one object from one that only listens.
+// waitsFor says whether the client waits for a change of one object, or only listens.
 func (w *watch) waitsFor() outside.Wait {
 	one := w.request.Name != ""
 	if selector := w.request.FieldSelector; !one && selector != nil {

@@ -1,8 +1,8 @@
-// Package huge has the beginning of the heap lie in pages of 2 MiB. A program only has to import it.
+// Package huge puts the beginning of the heap into pages of 2 MiB. A program only has to import it.
 //
-// A run touches nearly all the memory that it ever will within its first tenth of a second, and with pages of 4 KiB
-// each is a fault, which can cost as much as the run: dearest on virtual machines. Go leaves the choice to the kernel,
-// and the usual setting of Linux waits to be asked.
+// A run touches nearly all its memory within the first tenth of a second. With pages of 4 KiB, the page faults can cost
+// as much as the run itself, especially on virtual machines. Go leaves the page size to the kernel, and Linux usually
+// gives huge pages only to programs that ask for them.
 //
 // This package must not import os or fmt, directly or not. Go then initializes it before nearly all other packages,
 // while the heap is empty.

@@ -108,7 +108,7 @@ func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 	delete(f.connections, c.data)
 }
 
-// ask has the kubelet get a page. Without a path, it only connects.
+// ask asks the kubelet for a page. Without a path, the kubelet only connects.
 func (f *forwarder) ask(p *sim.Proc, c *forwarded, path string) (*containerd.Page, error) {
 	f.owed++
 	f.Call.Waits, c.answer = outside.ForAnswer, sim.NewFuture[*containerd.Page]()

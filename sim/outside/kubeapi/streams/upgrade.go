@@ -66,7 +66,7 @@ func (s *Stream) upgrade(h *handshake) *socket {
 	return &socket{call: s.Call, reader: s.Proc}
 }
 
-// keepReading has a second process read the connection with read, until that fails. The stream ends then.
+// keepReading starts a second process, which calls read until that fails. The stream ends then.
 func (s *Stream) keepReading(conn *socket, read func() error) {
 	s.Proc.Scope().Go("read frames", func(p *sim.Proc) {
 		var err error
