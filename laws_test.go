@@ -43,7 +43,6 @@ var exceptions = []exception{
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"sim/hardware", "package-size", "", 22, "a data centre: machines, disks, the network, and who looks after them"},
 	{"sim/api", "package-size", "", 19, "what all parts know of the API: resources, codec, writes, releases, requests"},
-	{"sim/api/validation", "package-size", "", 16, "a file for each group of kinds, as upstream has a package"},
 	{"sim/raft", "package-size", "", 38, "etcd is one program: the loop, the peers, the front, the client"},
 	{"sim/controlplane/apiserver", "package-size", "", 43, "one program, whose verbs, caches and hooks share its storage"},
 	{"sim/cluster", "package-size", "", 21, "what an installation puts on machines, part by part, and what the world does to them"},

@@ -83,7 +83,8 @@ var next = &reading{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\t
 	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
-func updated(t *testing.T, root string, types modules, r release, c checkouts) (report string, file func(string) string) {
+func updated(t *testing.T, root string, types modules, r release, c checkouts) (
+	report string, file func(string) string) {
 	t.Helper()
 	p, err := openProject(root)
 	must(t, err)

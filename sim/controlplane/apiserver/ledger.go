@@ -99,7 +99,7 @@ func (f *family) end(in *intent) {
 
 // forgetLost drops old writes that never had an answer. Each keeps the server that has sent it in memory.
 func (f *family) forgetLost() {
-	const old = time.Hour               // chosen: a write that is committed later than that only lacks its cause in the trace
+	const old = time.Hour               // chosen: a write that is committed later only lacks its cause in the trace
 	for key, first := range f.intents { // any order: each key by itself
 		f.drop(key, first, func(in *intent) bool { return f.kernel.Now().Sub(in.sent) > old })
 	}
