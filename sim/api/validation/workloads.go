@@ -374,7 +374,7 @@ func (f *found) updatedJob(j, old *batchv1.Job) {
 	f.immutable(at.Child("successPolicy"), j.Spec.SuccessPolicy, old.Spec.SuccessPolicy)
 }
 
-// cronJob checks one that is only stored: its name leaves room for the Jobs' suffix, and its template would do.
+// cronJob: pkg/apis/batch/validation/validation.go, v1.36. The name must leave room for the suffix of the Jobs.
 func (f *found) cronJob(c *batchv1.CronJob) {
 	f.meta(c, subdomainName)
 	if len(c.Name) > 52 { // 63 less an 11 character suffix
@@ -387,5 +387,10 @@ func (f *found) cronJob(c *batchv1.CronJob) {
 	}
 	optional(f, specPath().Child("concurrencyPolicy"), &c.Spec.ConcurrencyPolicy, batchv1.AllowConcurrent,
 		batchv1.ForbidConcurrent, batchv1.ReplaceConcurrent)
+	if c.Spec.StartingDeadlineSeconds != nil {
+		f.nonNegative(specPath().Child("startingDeadlineSeconds"), *c.Spec.StartingDeadlineSeconds)
+	}
 	f.jobSpec(&c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate").Child("spec"))
+	f.nonNegative32(specPath().Child("successfulJobsHistoryLimit"), c.Spec.SuccessfulJobsHistoryLimit)
+	f.nonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
 }

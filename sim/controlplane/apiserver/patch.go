@@ -69,6 +69,7 @@ func (q *request) checkPatch() error {
 
 // patched returns what a patch other than an apply makes of an object or its scale, which is not changed.
 func (q *request) patched(existing api.Object) (next api.Object, err error) {
+	defer answerPanic(&err)
 	existing = q.Resource.InVersion(existing)
 	if next = q.Resource.New(); q.Subresource == "scale" {
 		next = api.Scales().New()
@@ -87,6 +88,14 @@ func (q *request) patched(existing api.Object) (next api.Object, err error) {
 		return nil, err
 	}
 	return q.fromPatch(next)
+}
+
+// answerPanic turns a panic into status 500. The patch libraries panic on some malformed patches, and a real server
+// survives that (apiserver pkg/server/filters/wrap.go, v0.36). Defer it only in a function that never waits.
+func answerPanic(err *error) {
+	if v := recover(); v != nil {
+		*err = apierrors.NewInternalError(fmt.Errorf("the patch cannot be applied: %v", v))
+	}
 }
 
 // fromPatch checks the name of a patched object, and returns the object in the stored version.
@@ -124,6 +133,7 @@ func (q *request) checkName(obj api.Object) error {
 
 func (q *request) strategic(existing, next api.Object) error {
 	u, untyped := next.(*unstructured.Unstructured)
+	was := existing.GetObjectKind().GroupVersionKind()
 	var lookup strategicpatch.LookupPatchMeta = onlyMetadata{top: true}
 	if untyped {
 		existing = api.Copy(existing) // the patch changes its maps
@@ -151,7 +161,9 @@ func (q *request) strategic(existing, next api.Object) error {
 		return asStatus(err)
 	}
 	if untyped {
-		u.Object = merged
+		if u.Object = merged; u.GroupVersionKind() != was {
+			err = fmt.Errorf("no kind %q is registered for version %q", u.GetKind(), u.GetAPIVersion())
+		}
 	} else {
 		err = runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(merged, next, q.validatesFields())
 	}
