@@ -74,6 +74,9 @@ func readLine(text string) (*Message, error) {
 	if err := in.Decode(&l); err != nil {
 		return nil, fmt.Errorf("want a JSON object as ksim serve --save writes it: %w", err)
 	}
+	if in.More() {
+		return nil, errors.New("want one JSON object on each line, and nothing after it")
+	}
 	at, err := time.ParseDuration(l.At)
 	actions := []Action{Connect, Request, Send, Finish, Cancel, Close}
 	switch {

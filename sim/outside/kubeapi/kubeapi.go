@@ -196,7 +196,10 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp := answer.(*api.Response)
+	resp, ok := answer.(*api.Response)
+	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // the address in a recording was edited
+		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
+	}
 	x.warn(resp.Warnings...)
 	if r.Resource == nil && resp.Status == 403 {
 		return nil, apierrors.NewForbidden(x.route.GroupResource(), x.route.Name,
