@@ -56,7 +56,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	c := &Cluster{t: t, typed: make(chan func() bool, 1)}
 	if err := cli.Checked(func() {
 		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
-		in := driver.Live(cmp.Or(o.Scenario, "sandbox"))
+		in := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
 		in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
 		c.session = driver.Open(in)
 		c.server = cli.Got(serve.Listen(c.session, ""))

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
+
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"ksim/cmd/ksim/cli"
 	"ksim/cmd/ksim/cockpit"
@@ -23,6 +25,9 @@ import (
 
 // The commands in this file open a cluster to real programs: ksim serve and ksim test.
 
+// Kubernetes' libraries would log some malformed objects of clients to the terminal, and so into the cockpit.
+func init() { utilruntime.ErrorHandlers = nil }
+
 // clientOptions are the flags that both commands have.
 type clientOptions struct {
 	cli.Driver
@@ -32,7 +37,7 @@ type clientOptions struct {
 
 // listen opens a session with its ports.
 func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
-	in := o.Live(word)
+	in := o.Live(word, o.Speed > 0)
 	o.Save.Check([]cli.Input{in})
 	s.WarnOfLeftOut(in.Scenario)
 	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, s.Command.Name() == "test"
@@ -56,7 +61,7 @@ func (o *clientOptions) save(s *cli.Streams, f *session.Session) {
 // listen shows a session on the screen while real clients use it.
 func (o *playOptions) listen(s *cli.Streams, word string) {
 	cli.Refuse(o.Print || o.Student != "", "--listen cannot be combined with --print or --student")
-	f := o.Open(o.Live(word))
+	f := o.Open(o.Live(word, true))
 	defer f.Close()
 	server, err := serve.Listen(f, o.Dir)
 	cli.Refuse(err != nil, "%v", err)
@@ -79,25 +84,21 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	ended := make(chan os.Signal, 1)
-	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
+	ended := endings()
 
 	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.Describe(f.Scenario.Spec))
 	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
 	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
-	f.Terminal = &shell.Live{Stdout: s.Err, Stderr: s.Err}
-	typed, told := make(chan string), 0
-	go readCommands(ctx, s.In, typed)
+	screen := &transcript{streams: s, session: f}
+	f.Terminal = &shell.Live{Stdout: screen, Stderr: screen}
+	typed := make(chan string)
+	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.Speed), func() {
 		if pressed() || len(ended) > 0 {
 			stop()
 		}
-		for _, step := range f.Begun(told) {
-			s.Note("%s $ %s", scenarios.Clock(step.T), story.FirstLine(step.Command))
-			told++
-		}
-		if !f.Busy() {
+		if screen.announce(); !f.Busy() {
 			select {
 			case command := <-typed:
 				f.TypeBeside(command)
@@ -105,15 +106,55 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 			}
 		}
 	})
+	screen.closed = true
 	o.save(s, f)
 }
 
+// endings has the signals other than Ctrl-C that ask ksim to end. They no longer end it by themselves.
+func endings() <-chan os.Signal {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
+	return signals
+}
+
+// transcript shows each step and typed command of a session, and below it what the command prints.
+type transcript struct {
+	streams *cli.Streams
+	session *session.Session
+	told    int  // steps
+	closed  bool // what commands print while the cluster is taken apart is not shown
+}
+
+// announce shows the steps that have begun since the last call.
+func (t *transcript) announce() {
+	for _, step := range t.session.Begun(t.told) {
+		t.streams.Note("%s $ %s", scenarios.Clock(step.T), story.FirstLine(step.Command))
+		t.told++
+	}
+}
+
+func (t *transcript) Write(text []byte) (int, error) {
+	if t.closed {
+		return len(text), nil
+	}
+	t.announce()
+	return t.streams.Err.Write(text)
+}
+
 // readCommands reads commands of the simulation until the input ends.
-func readCommands(ctx context.Context, from io.Reader, typed chan<- string) {
+func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 	cli.ReadInBackground()
-	for lines, begun := bufio.NewScanner(from), ""; lines.Scan(); {
+	for lines, begun, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
+		line, err := lines.ReadString('\n')
+		if s.InTerm && errors.Is(err, syscall.EIO) { // ksim is a background job, until the user types fg
+			time.Sleep(200 * time.Millisecond)
+			continue
+		}
 		var commands []string
-		commands, begun = shell.Commands(begun + lines.Text() + "\n")
+		commands, begun = shell.Commands(begun + strings.TrimRight(line, "\r\n") + "\n")
+		if more = err == nil; !more && strings.TrimSpace(begun) != "" { // the shell says what is missing
+			commands = append(commands, begun)
+		}
 		for _, command := range commands {
 			select {
 			case typed <- command:
@@ -137,15 +178,24 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	defer f.Close()
 	defer server.Close()
 	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
+	if s.Stdout != nil { // a pipe would hide the terminal, and keep ksim waiting for children that the command leaves
+		command.Stdout = os.Stdout
+	}
 	command.Env = append(os.Environ(), server.Folder.ForTests()...)
 	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
 	defer release()
+	ended := endings()
 	err := command.Start()
 	cli.Refuse(err != nil, "%v", err)
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		err = command.Wait()
 		stop()
+	}()
+	go func() {
+		for sent := range ended {
+			_ = command.Process.Signal(sent) // it may have ended already
+		}
 	}()
 	server.Run(ctx, float64(o.Speed), nil)
 	<-ctx.Done()

@@ -68,12 +68,12 @@ func (o *Driver) Open(in Input) *session.Session {
 	return f
 }
 
-// Live loads a scenario for real clients. Its clocks show the real time, unless it sets them itself: clients compare
-// the times in objects with their own.
-func (o *Driver) Live(word string) Input {
+// Live loads a scenario for real clients. With realTime, its clocks show the real time, unless it sets them itself:
+// clients compare the times in objects with their own. No two such runs are the same.
+func (o *Driver) Live(word string, realTime bool) Input {
 	in := o.Load(word)[0]
 	Refuse(in.Sealed(), "%s is sealed for learners: real clients cannot use its cluster", in.Word)
-	if in.Cluster.Clock.IsZero() && in.Messages == nil {
+	if realTime && in.Cluster.Clock.IsZero() && in.Messages == nil {
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
 		in = o.Load(word)[0]
 	}

@@ -76,7 +76,7 @@ type listener struct {
 func listen(t *testing.T) *listener {
 	t.Helper()
 	driver := &cli.Driver{}
-	f := driver.Open(driver.Live("playground"))
+	f := driver.Open(driver.Live("playground", true))
 	t.Cleanup(f.Close)
 	server, err := serve.Listen(f, "")
 	require.NoError(t, err)
