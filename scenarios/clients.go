@@ -24,7 +24,7 @@ func (c *checker) checkClients() {
 	var err error
 	if c.Messages, err = outside.ReadRecording(text); err != nil {
 		c.wrong(&c.Clients, "clients: %v", err)
-	} else if protocols(nil) == nil {
+	} else if protocols(nil, false) == nil {
 		c.wrong(&c.Clients, "clients: a browser cannot replay real clients; use the command ksim run")
 	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
 		c.wrong(&c.Clients, "clients: the last line, at %s, is after the end (%s)", Duration(c.Messages[n-1].At),
@@ -36,7 +36,7 @@ func (c *checker) checkClients() {
 func (r *Run) Clients() *outside.Clients {
 	if r.clients == nil {
 		release, _ := api.ParseRelease(r.Scenario.Release()) // it has been checked
-		r.clients = outside.New(r.Cluster.Machine(spec.Admin), protocols(release))
+		r.clients = outside.New(r.Cluster.Machine(spec.Admin), protocols(release, r.Cluster.Spec().ControlPlanes > 0))
 	}
 	return r.clients
 }

@@ -6,4 +6,4 @@ import (
 )
 
 // protocols are left out of the engine for browsers: no real client can reach it, and they are large.
-func protocols(*api.Release) map[string]outside.Protocol { return nil }
+func protocols(*api.Release, bool) map[string]outside.Protocol { return nil }

@@ -10,6 +10,7 @@ import (
 )
 
 // protocols are what real clients can speak.
-func protocols(release *api.Release) map[string]outside.Protocol {
-	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol, outside.Etcd: etcdapi.Protocol(release)}
+func protocols(release *api.Release, apiServers bool) map[string]outside.Protocol {
+	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol,
+		outside.Etcd: etcdapi.Protocol(release, apiServers)}
 }

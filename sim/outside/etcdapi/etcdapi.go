@@ -28,13 +28,14 @@ type connection struct {
 	*outside.Connection
 	member  *raft.Direct
 	release *api.Release
-	active  int // calls that have not ended
+	active  int  // calls that have not ended
+	read    bool // simulated API servers read what is stored
 }
 
-// Protocol is the API of an etcd that stores a cluster of that release.
-func Protocol(release *api.Release) outside.Protocol {
+// Protocol is the API of an etcd that stores a cluster of that release. apiServers says whether the cluster has any.
+func Protocol(release *api.Release, apiServers bool) outside.Protocol {
 	return func(c *outside.Connection) outside.Handler {
-		x := &connection{Connection: c, release: release}
+		x := &connection{Connection: c, release: release, read: apiServers}
 		x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
 		return x.handle
 	}
@@ -50,7 +51,7 @@ func (c *connection) handle(p *sim.Proc, call *outside.Call) error {
 	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
 		return c.serveHTTP(p, call)
 	}
-	r := &rpc{Call: call, member: c.member, release: c.release, metadata: metadataOf(call.Header)}
+	r := &rpc{Call: call, member: c.member, release: c.release, read: c.read, metadata: metadataOf(call.Header)}
 	err := r.serve(p)
 	r.begin()
 	call.Trailer = trailerOf(err)
@@ -86,6 +87,7 @@ type rpc struct {
 	member   *raft.Direct
 	release  *api.Release
 	metadata raft.Metadata
+	read     bool // simulated API servers read what is stored
 	begun    bool // the header has been sent
 }
 
@@ -110,6 +112,9 @@ func (r *rpc) serve(p *sim.Proc) error {
 		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
 	}
 	request, err := forMember(name, message)
+	if err == nil && r.read {
+		err = checkValues(request)
+	}
 	if err != nil {
 		return err
 	}

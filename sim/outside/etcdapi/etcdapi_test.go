@@ -66,7 +66,7 @@ func newRig(t *testing.T, running int) *rig {
 	}
 	r.run(3 * time.Second)
 	r.clients = outside.New(r.machines[3],
-		map[string]outside.Protocol{outside.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor))})
+		map[string]outside.Protocol{outside.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
 	r.clients.Peer = r
 	r.receive(&outside.Message{Does: outside.Connect, API: outside.Etcd, Address: "m0:2379"})
 	return r
@@ -324,4 +324,13 @@ func TestRandomRequestsBreakNothingAndNeedNoListener(t *testing.T) {
 		return r.kernel.Trace().Digest()
 	}
 	assert.Equal(t, play(true), play(false))
+}
+
+func TestAValueThatAPIServersCannotReadIsRefused(t *testing.T) {
+	r := newRig(t, 3)
+	const refusal = "12 ksim does not show API servers with an object that they cannot read"
+	put := msg(1, "/registry/pods/default/web", 2, "garbage")
+	assert.Contains(t, r.call("KV/Put", put).status, refusal)
+	assert.Contains(t, r.call("KV/Txn", msg(2, msg(4, msg(3, msg(2, put))))).status, refusal)
+	r.must("KV/Put", msg(1, "/mine/pods/default/web", 2, "garbage"))
 }

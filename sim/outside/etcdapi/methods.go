@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ksim/sim/api"
 	"ksim/sim/raft"
 )
 
@@ -110,6 +111,29 @@ func forMember(method string, message any) (any, error) {
 		m.Permission = raft.Permission{Key: m.Key, RangeEnd: m.RangeEnd}
 	}
 	return &m.AuthRequest, nil
+}
+
+// checkValues refuses a request that may store a value which the simulated API servers cannot read.
+func checkValues(request any) error {
+	switch r := request.(type) {
+	case *raft.PutRequest:
+		if r == nil || r.IgnoreValue {
+			return nil
+		}
+		if err := api.CheckStored(string(r.Key), r.Value); err != nil {
+			return unimplemented("%v", err)
+		}
+	case *raft.TxnRequest:
+		if r == nil {
+			return nil
+		}
+		for _, op := range slices.Concat(r.Success, r.Failure) {
+			if err := cmp.Or(checkValues(op.Put), checkValues(op.Txn)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // changeOf says in a few words what a request changes; "": nothing.

@@ -1,14 +1,12 @@
 package etcdctl
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"ksim/sim/api"
 	"ksim/sim/raft"
@@ -205,32 +203,12 @@ will store the content of the file to <key>.
 	}}
 }
 
-// readable returns what is wrong with a value that API servers are to read. A real one would no longer list objects of
-// that kind.
+// readable returns what is wrong with a value that API servers are to read.
 func (c *ctl) readable(key string, value []byte) error {
-	const message = "ksim does not show API servers with an object that they cannot read: "
 	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // only etcd is there
 		return nil
 	}
-	resources := api.Resources()
-	if group, _, _ := strings.Cut(strings.TrimPrefix(key, "/registry/"), "/"); strings.Contains(group, ".") {
-		resources = append(slices.Clone(resources), &api.Resource{Prefix: "/registry/" + group + "/",
-			New: func() api.Object { return &unstructured.Unstructured{} }})
-	}
-	for _, r := range resources {
-		if !strings.HasPrefix(key, r.Prefix) {
-			continue
-		}
-		object, err := api.Decode(r, value, 1)
-		if err != nil {
-			return fmt.Errorf(message+"%w", err)
-		}
-		if own := r.Key(object.GetNamespace(), object.GetName()); r.Plural != "" && own != key {
-			return fmt.Errorf(message+"this one belongs at %s", own)
-		}
-		return nil
-	}
-	return nil
+	return api.CheckStored(key, value)
 }
 
 func (c *ctl) putCommand() *command {
