@@ -21,7 +21,7 @@ type proposals struct {
 	noLeader []*proposal // not given to raft yet: node.Propose blocks while there is no leader
 	timer    sim.Timer
 	lastID   uint64
-	room     []byte // for entries: what is free of a slab that holds some tens of them
+	scratch  []byte // in which entries are encoded
 }
 
 type proposal struct {
@@ -82,21 +82,11 @@ func (s *Server) propose(request any, to answerer) {
 	s.proposals.add(x)
 }
 
-// chosen: entries live about equally long, in the logs; what is still a value when they are gone is packed.
-const slabSize = 32 << 10
-
-// encode encodes a proposal at the place where it is to stay.
+// encode encodes a proposal into memory of its own. Entries must not share an allocation: a stored value points into
+// its entry, so one object that nobody changes would keep all its neighbours.
 func (p *proposals) encode(id uint64, request any) (data []byte, size int) {
-	if cap(p.room) < slabSize/16 {
-		p.room = make([]byte, 0, slabSize)
-	}
-	data, size = encodeProposal(p.room, id, request)
-	n := len(data)
-	if n > cap(p.room) { // it had to go elsewhere, where it has more room than it needs
-		return bytes.Clone(data), size
-	}
-	p.room = p.room[n:n:cap(p.room)]
-	return data[:n:n], size
+	p.scratch, size = encodeProposal(p.scratch[:0], id, request)
+	return bytes.Clone(p.scratch), size
 }
 
 // proposeConfChange has a change of the membership committed and applied.
