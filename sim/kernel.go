@@ -22,6 +22,7 @@ type Kernel struct {
 	closed     bool
 	epoch      time.Time
 	broken     string // a mechanism that a test has switched off
+	swept      uint64 // the step of the last sweep
 
 	// What every event touches lies together.
 	now     Time
@@ -247,8 +248,24 @@ func (k *Kernel) makeEvents() {
 	k.queue.places = append(k.queue.places, make([]place, eventChunk)...)
 }
 
-// release makes e free for another use; timers that still name it notice by the generation. What it pointed to is
-// overwritten by that use, which comes soon.
+// sweep drops the callbacks of the timers of dead scopes. Such a timer may not be due for months, and its callback
+// would keep all the memory of its process until then. Sweeps are so far apart that each step pays little for them.
+func (k *Kernel) sweep() {
+	const stepsPerEvent = 64 // chosen
+	if k.steps-k.swept < uint64(stepsPerEvent*eventChunk*len(k.events)) {
+		return
+	}
+	k.swept = k.steps
+	for _, chunk := range k.events {
+		for i := range chunk {
+			if e := &chunk[i]; e.scope != nil && !e.scope.alive {
+				e.run = nil
+			}
+		}
+	}
+}
+
+// release makes e free for another use; timers that still name it notice by the generation.
 func (k *Kernel) release(e *event) {
 	e.gen++
 	e.scope, e.run = nil, nil

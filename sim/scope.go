@@ -148,6 +148,7 @@ func (s *Scope) Kill(why string) {
 		}
 		d.hooks = nil
 	}
+	s.kernel.sweep()
 }
 
 func (s *Scope) unlink(parent *Scope) {

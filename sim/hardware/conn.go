@@ -331,9 +331,10 @@ func (c *Conn) fail(err error) {
 	}
 	c.shut()
 	c.err = err
+	onClose := c.onClose
 	c.detach()
-	if c.onClose != nil {
-		c.onClose(err)
+	if onClose != nil {
+		onClose(err)
 	}
 }
 
@@ -343,8 +344,10 @@ func (s *Sockets) attach(c *Conn) {
 	s.ends = append(s.ends, c)
 }
 
-// detach takes the end out of its owner's list.
+// detach takes a closed end out of its owner's list, and drops its callbacks: the other end may live on for days, and
+// would keep all the memory of this end's owner through them.
 func (c *Conn) detach() {
+	c.receiver, c.onClose = nil, nil
 	ends := c.owner.ends
 	last := len(ends) - 1
 	if c.place > last || ends[c.place] != c { // the owner has ended

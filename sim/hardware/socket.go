@@ -40,7 +40,8 @@ func (s *Sockets) abandon() {
 		if c.abandon(); !c.powered() {
 			c.deaf()
 		}
-		c.receiver, c.onClose, c.early = nil, nil, nil // the other end must not keep the dead owner's memory
+		c.early = nil
+		c.detach()
 	}
 }
 
