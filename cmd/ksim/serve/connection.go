@@ -3,7 +3,9 @@ package serve
 import (
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +27,7 @@ type connection struct {
 	closed   bool
 	calls    map[int]*call
 	lastCall int
+	header   outside.Header // of the last call
 }
 
 // connect has the simulation dial for a client. The client gets no byte until that has succeeded.
@@ -120,6 +123,10 @@ type part struct {
 func (c *connection) begin(m *outside.Message) *call {
 	c.lock.Lock()
 	defer c.lock.Unlock()
+	if maps.EqualFunc(m.Header, c.header, slices.Equal) { // the recording then keeps one copy
+		m.Header = c.header
+	}
+	c.header = m.Header
 	c.lastCall++
 	new := &call{number: c.lastCall, parts: newMailbox[part]()}
 	if c.calls[new.number], m.Call = new, new.number; c.closed {

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,13 @@ var soakFaults = []string{
 	"fault crash cp-1 cp-2 && sleep %d && fault start cp-1 cp-2 && sleep 58",
 }
 
+// The bytes that a session may keep when the clients' objects are gone.
+const (
+	forLogs      = 50 << 20 // etcd's 15,000 entries, the logs of programs, and caches: all these have a limit
+	forTrace     = 64 << 10 // for each minute with a fault
+	forRecording = 1 << 10  // for each request
+)
+
 // TestSoak has five clients work at speed 10 while something breaks each minute:
 //
 //	go test ./cmd/ksim/serve -run Soak -v -timeout 0 -soak 1h
@@ -40,7 +48,8 @@ func TestSoak(t *testing.T) {
 	}
 	c := simtest.Start(t, simtest.Options{Speed: 10})
 	c.Run("kubectl create deployment web --image nginx:1.28; kubectl create configmap lock")
-	idle := runtime.NumGoroutine()
+	idle, before := runtime.NumGoroutine(), heapInUse()
+	var requests atomic.Int64
 	ctx, stop := context.WithTimeout(t.Context(), *soak)
 	defer stop()
 	var lock sync.Mutex
@@ -59,6 +68,7 @@ func TestSoak(t *testing.T) {
 			defer to.transport.CloseIdleConnections()
 			for i, tick := 0, time.Tick(every); ctx.Err() == nil; i++ {
 				limited, cancel := context.WithTimeout(ctx, 20*time.Second)
+				requests.Add(1)
 				work(limited, to, i)
 				cancel()
 				<-tick
@@ -88,10 +98,7 @@ func TestSoak(t *testing.T) {
 	for ; ctx.Err() == nil; faults++ {
 		c.Run(fmt.Sprintf(soakFaults[random.IntN(len(soakFaults))], 1+random.IntN(3)))
 		if faults%60 == 0 {
-			var memory runtime.MemStats
-			runtime.GC()
-			runtime.ReadMemStats(&memory)
-			t.Logf("seed %d, fault %d: %d MB in use, %d goroutines", seed, faults, memory.HeapAlloc>>20,
+			t.Logf("seed %d, fault %d: %d MB in use, %d goroutines", seed, faults, heapInUse()>>20,
 				runtime.NumGoroutine())
 		}
 	}
@@ -105,11 +112,21 @@ func TestSoak(t *testing.T) {
 	for _, name := range acknowledged {
 		assert.True(t, stored[name], "%s was acknowledged", name)
 	}
+	c.Run("kubectl delete configmaps --all --wait=false; sleep 11m") // until etcd has compacted its history
+	after := heapInUse()
+	t.Logf("%d faults, %d requests, %d writes acknowledged; %d MB and %d goroutines before, %d MB and %d after", faults,
+		requests.Load(), len(acknowledged), before>>20, idle, after>>20, runtime.NumGoroutine())
+	assert.Less(t, after, before+forLogs+forTrace*int64(faults)+forRecording*requests.Load(), "bytes in use")
 	stacks := make([]byte, 64<<20)
 	all := string(stacks[:runtime.Stack(stacks, true)])
 	assert.NotContains(t, all, "serve.serveHTTP", "no request is left")
 	assert.NotContains(t, all, "http.(*conn).serve", "no connection is left")
 	assert.NotContains(t, all, "outside.(*Connection).begin", "no call is left in the simulation")
-	t.Logf("%d faults, %d writes acknowledged, %d goroutines before and %d after", faults, len(acknowledged), idle,
-		runtime.NumGoroutine())
+}
+
+func heapInUse() int64 {
+	var memory runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&memory)
+	return int64(memory.HeapAlloc)
 }
