@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -79,6 +80,7 @@ func TestOpenAPIDefinesAllThatItRefersTo(t *testing.T) {
 			if doc.Definitions != nil {
 				assert.Equal(t, minor >= 25, strings.Contains(string(text), `"name":"fieldValidation"`))
 				assert.Equal(t, minor >= 16, strings.Contains(string(text), `"startupProbe":`))
+				assert.True(t, strings.Contains(string(text), corev1.ServiceList{}.SwaggerDoc()["items"]))
 			}
 		}
 		check(documents.V2(nil, false))

@@ -40,6 +40,7 @@ type Documents struct {
 	builtin *discovery.Catalog
 	types   explain.Definitions
 	markers markers.Table
+	stable  map[string]documented
 	made    map[string]document // by path, and for version 2 by format
 }
 
@@ -54,7 +55,7 @@ type memoKey struct{ minor int }
 func Of(k *sim.Kernel, release *api.Release) *Documents {
 	return k.Memo(memoKey{release.Minor}, func() any {
 		return &Documents{builtin: discovery.Builtin(release), types: explain.ReadDefinitions(), markers: markers.Read(),
-			made: map[string]document{}}
+			stable: stableTypes(), made: map[string]document{}}
 	}).(*Documents)
 }
 

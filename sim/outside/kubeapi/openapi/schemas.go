@@ -221,16 +221,3 @@ func (w *writer) withMeta(s object, like reflect.Type) object {
 	s["properties"] = properties
 	return s
 }
-
-// defineList adds the schema of a list of a kind, and returns its name.
-func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind string) string {
-	name := strings.TrimSuffix(item, gvk.Kind) + listKind
-	if w.schemas[name] == nil {
-		w.schemas[name] = w.withMeta(object{"type": "object", "required": []string{"items"},
-			"description": listKind + " is a list of " + gvk.Kind,
-			"properties":  object{"items": object{"type": "array", "items": w.ref(item), "description": "The objects."}},
-		}, reflect.TypeFor[metav1.PartialObjectMetadataList]())
-	}
-	w.addKind(name, gvk.GroupVersion().WithKind(listKind))
-	return name
-}

@@ -1,0 +1,66 @@
+package openapi
+
+import (
+	"reflect"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	certificatesv1 "k8s.io/api/certificates/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	eventsv1 "k8s.io/api/events/v1"
+	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	nodev1 "k8s.io/api/node/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	resourcev1 "k8s.io/api/resource/v1"
+	schedulingv1 "k8s.io/api/scheduling/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// documented is a type of the API. Its texts are by the names of its fields, and "" is the type itself.
+type documented interface{ SwaggerDoc() map[string]string }
+
+// stableTypes returns the kinds of the stable API groups, by the names of their schemas. ksim has no other use for the
+// types of lists, so its resources do not name them.
+func stableTypes() map[string]documented {
+	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(
+		admissionregistrationv1.AddToScheme, appsv1.AddToScheme, autoscalingv1.AddToScheme,
+		autoscalingv2.AddToScheme, batchv1.AddToScheme, certificatesv1.AddToScheme, coordinationv1.AddToScheme,
+		corev1.AddToScheme, discoveryv1.AddToScheme, eventsv1.AddToScheme, flowcontrolv1.AddToScheme,
+		networkingv1.AddToScheme, nodev1.AddToScheme, policyv1.AddToScheme, rbacv1.AddToScheme,
+		resourcev1.AddToScheme, schedulingv1.AddToScheme, storagev1.AddToScheme)
+	_ = groups.AddToScheme(scheme) // cannot fail
+	types := map[string]documented{}
+	for _, t := range scheme.AllKnownTypes() { // any order: fills a map
+		if d, ok := reflect.New(t).Interface().(documented); ok {
+			types[nameOf(t)] = d
+		}
+	}
+	return types
+}
+
+// defineList adds the schema of a list of a kind, and returns its name.
+func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind string) string {
+	name := strings.TrimSuffix(item, gvk.Kind) + listKind
+	if w.schemas[name] == nil {
+		texts := map[string]string{"": listKind + " is a list of " + gvk.Kind, "items": "The objects."}
+		if t := w.stable[name]; t != nil {
+			texts = t.SwaggerDoc()
+		}
+		items := w.described(object{"type": "array", "items": w.ref(item)}, texts["items"])
+		list := object{"type": "object", "required": []string{"items"}, "properties": object{"items": items}}
+		w.schemas[name] = w.withMeta(w.described(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
+	}
+	w.addKind(name, gvk.GroupVersion().WithKind(listKind))
+	return name
+}
