@@ -147,6 +147,8 @@ type Response struct {
 	// read their definitions yet.
 	Custom  []*Resource
 	Syncing bool
+	// Stored answers a real client's /metrics: the number of objects in each watch cache, by names such as jobs.batch.
+	Stored map[string]int
 }
 
 // HTTPStatus makes it a hardware.HTTPAnswer.

@@ -21,7 +21,7 @@ import (
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
 // pkg/storage/storagebackend/factory/etcd3.go, v0.36): checks in their order, etcd's with a time-out and a rate limit.
 // The list of checks is that of a server v1.36 without RBAC's hook, which readiness waits for without naming it. Leaves
-// out: metrics, profiling.
+// out: profiling, and /metrics for clients inside the simulation.
 
 // etcdProbeKey is what the etcd checks read (factory/etcd3.go Probe: "health" below the prefix).
 const etcdProbeKey = "/registry/health"
@@ -114,6 +114,8 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 		s.scope.Begin("request", func(p *sim.Proc) { s.passOnMetrics(p, call, r) })
 	case path == "/version":
 		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.version(), Release: s.release})
+	case path == "/metrics" && r.Outside:
+		call.Reply(s.figures())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
 		s.scope.Begin("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
 	default:

@@ -57,6 +57,17 @@ func (q *request) watchList(p *sim.Proc) {
 	q.watch(q.call)
 }
 
+// figures returns what /metrics is made from: the server's version, and how many objects it knows.
+func (s *Server) figures() *api.Response {
+	stored := map[string]int{}
+	for _, c := range s.caches {
+		if c.listed != 0 {
+			stored[c.resource.GroupResource().String()] = len(c.objects)
+		}
+	}
+	return &api.Response{Status: 200, Release: s.release, Body: s.version(), Stored: stored}
+}
+
 // put is a real client's PUT of an object. It creates one that does not exist if its resource allows that
 // (AllowCreateOnUpdate in pkg/registry/*/strategy.go, v1.36) and the user may.
 func (q *request) put(p *sim.Proc) (*api.Response, error) {

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/outside/kubeapi/openapi"
 )
 
-// servePath answers a path that is not that of a resource: health, the version, discovery, OpenAPI, metrics.k8s.io.
+// servePath answers a path that is not that of a resource: health, the version, discovery, OpenAPI, metrics.
 func (x *exchange) servePath() error {
 	if x.route.Method != "GET" && x.route.Method != "HEAD" {
 		if x.route.Resource != "" {
@@ -21,6 +21,9 @@ func (x *exchange) servePath() error {
 	path := strings.TrimSuffix(x.route.Path, "/")
 	if strings.HasPrefix(path, "/openapi/") {
 		return x.serveOpenAPI(path)
+	}
+	if path == "/metrics" {
+		return x.serveMetrics()
 	}
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query

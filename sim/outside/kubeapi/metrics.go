@@ -1,0 +1,65 @@
+package kubeapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/version"
+
+	"ksim/sim/api"
+	"ksim/sim/api/route"
+)
+
+// Models the API server's /metrics (apiserver pkg/storage/etcd3/metrics, component-base metrics/prometheus/version,
+// v0.36): its version, and the number of objects of each resource, under the names of its release. A real server counts
+// about once a minute; these numbers are those of the watch caches now. Leaves out: all other metrics, and resources
+// without a watch cache. The help texts are ksim's.
+
+// mediaMetrics is the text format of Prometheus.
+const mediaMetrics = "text/plain; version=0.0.4; charset=utf-8"
+
+func (x *exchange) serveMetrics() error {
+	resp, err := x.do(&api.Request{Verb: api.Get, Path: "/metrics"})
+	if err != nil {
+		return err
+	}
+	var v version.Info
+	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // the address in a recording was edited
+		return route.NotFound()
+	}
+	var text bytes.Buffer
+	gauge := func(name, help string) { fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %[1]s gauge\n", name, help) }
+	count := func(name string, labels func(resource string) string) {
+		gauge(name, "The number of stored objects of each resource.")
+		for _, resource := range slices.Sorted(maps.Keys(resp.Stored)) {
+			fmt.Fprintf(&text, "%s{%s} %d\n", name, labels(resource), resp.Stored[resource])
+		}
+	}
+	joined := func(resource string) string { return fmt.Sprintf("resource=%q", resource) }
+	minor := resp.Release.Minor
+	if minor >= 34 {
+		count("apiserver_resource_objects", func(resource string) string {
+			plural, group, _ := strings.Cut(resource, ".")
+			return fmt.Sprintf("group=%q,resource=%q", group, plural)
+		})
+	}
+	if minor >= 21 && minor < 37 { // a stable metric is hidden three releases after it was deprecated
+		count("apiserver_storage_objects", joined)
+	}
+	if minor < 23 {
+		count("etcd_object_counts", joined)
+	}
+	labels := "build_date=%q,compiler=%q,git_commit=%q,git_tree_state=%q,git_version=%q,go_version=%q"
+	if minor < 19 {
+		labels = "buildDate=%q,compiler=%q,gitCommit=%q,gitTreeState=%q,gitVersion=%q,goVersion=%q"
+	}
+	gauge("kubernetes_build_info", "Always 1. The labels say which version this server has, and how it was built.")
+	fmt.Fprintf(&text, "kubernetes_build_info{"+labels+",major=%q,minor=%q,platform=%q} 1\n",
+		v.BuildDate, v.Compiler, v.GitCommit, v.GitTreeState, v.GitVersion, v.GoVersion, v.Major, v.Minor, v.Platform)
+	x.send(200, mediaMetrics, text.Bytes())
+	return nil
+}
