@@ -136,7 +136,7 @@ spec:
 func TestRealKubectlExplainsAndValidates(t *testing.T) {
 	for _, kubectl := range programs(t, "kubectl") {
 		t.Run(kubectl, func(t *testing.T) {
-			c := simtest.Start(t, simtest.Options{Speed: 10, Set: []string{"topology=single", "workers=1"}})
+			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(kubectl, "topology=single", "workers=1")})
 			folder := t.TempDir()
 			k := func(line string) string {
 				return run(t, c, kubectl, append(strings.Fields(line), "--cache-dir", folder)...)

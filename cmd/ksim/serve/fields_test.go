@@ -27,7 +27,7 @@ spec:
 func TestKubectlMovesToServerSideApplyAndLeavesReplicasToAnAutoscaler(t *testing.T) {
 	for _, kubectl := range programs(t, "kubectl") {
 		t.Run(kubectl, func(t *testing.T) {
-			c := simtest.Start(t, simtest.Options{Speed: 50})
+			c := simtest.Start(t, simtest.Options{Speed: 50, Set: releaseFor(kubectl)})
 			file := filepath.Join(t.TempDir(), "web.yaml")
 			write := func(text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
 			write(scaledDeployment)

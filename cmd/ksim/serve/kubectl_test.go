@@ -18,7 +18,8 @@ import (
 func TestKubectlManagesAWorkload(t *testing.T) {
 	for _, program := range programs(t, "kubectl") {
 		t.Run(program, func(t *testing.T) {
-			c, cache := simtest.Start(t, simtest.Options{Speed: 10}), "--cache-dir="+t.TempDir()
+			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(program)})
+			cache := "--cache-dir=" + t.TempDir()
 			kubectl := func(line string) string { return run(t, c, program, append(strings.Fields(line), cache)...) }
 			kubectl("create deployment web --image nginx:1.27 --replicas 3")
 			assert.Contains(t, kubectl("rollout status deployment web"), "successfully rolled out")

@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
+	"ksim/sim/api"
 	"ksim/sim/thorough"
 	"ksim/simtest"
 )
@@ -30,6 +32,14 @@ func programs(t *testing.T, name string) (found []string) {
 		t.Skipf("notice: %s is not on the PATH, so it is not tried", name)
 	}
 	return found
+}
+
+// releaseFor gives kubectl-1.38 a cluster of v1.38. A kubectl with another name gets the default release.
+func releaseFor(kubectl string, set ...string) []string {
+	if release, err := api.ParseRelease(strings.TrimPrefix(kubectl, "kubectl-")); err == nil {
+		return append(set, "kubernetes="+release.Version())
+	}
+	return set
 }
 
 // run runs a real program against a cluster, and returns all that it has printed. The test fails if the program does.

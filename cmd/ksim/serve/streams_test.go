@@ -65,15 +65,16 @@ func (d *dialogue) status() int {
 }
 
 // Time passes only on demand, so these tests also hang if a stream says wrongly that its client waits for nothing.
-func streamsCluster(t *testing.T) *simtest.Cluster {
-	return simtest.Start(t, simtest.Options{Scenario: "testdata/streams.yaml", Speed: simtest.OnDemand})
+func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
+	return simtest.Start(t, simtest.Options{Scenario: "testdata/streams.yaml", Speed: simtest.OnDemand,
+		Set: releaseFor(kubectl)})
 }
 
 func TestStreamsOfKubectl(t *testing.T) {
 	for _, kubectl := range programs(t, "kubectl") {
 		for _, webSockets := range []string{"true", "false"} {
 			t.Run(kubectl+",websockets="+webSockets, func(t *testing.T) {
-				c := streamsCluster(t)
+				c := streamsCluster(t, kubectl)
 				c.Env = append(c.Env, "KUBECTL_REMOTE_COMMAND_WEBSOCKETS="+webSockets,
 					"KUBECTL_PORT_FORWARD_WEBSOCKETS="+webSockets)
 				t.Run("exec", func(t *testing.T) { tryExec(t, c, kubectl) })
@@ -149,7 +150,7 @@ func tryPortForward(t *testing.T, c *simtest.Cluster, kubectl string) {
 
 func TestStreamsDependOnTheirWay(t *testing.T) {
 	kubectl := programs(t, "kubectl")[0]
-	c := streamsCluster(t)
+	c := streamsCluster(t, kubectl)
 	c.Run("wait 3s")
 	assert.Equal(t, 2, strings.Count(run(t, c, kubectl, "logs", "tick", "--tail", "2"), "tick "))
 	assert.Contains(t, run(t, c, kubectl, "get", "--raw", "/api/v1/namespaces/default/pods/web:80/proxy/"), "nginx")
@@ -174,6 +175,6 @@ func TestStreamsDependOnTheirWay(t *testing.T) {
 
 func TestImpersonationNamesAUID(t *testing.T) {
 	kubectl := programs(t, "kubectl")[0]
-	out := run(t, streamsCluster(t), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")
+	out := run(t, streamsCluster(t, kubectl), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")
 	assert.Regexp(t, `Username +ann\nUID +7\n`, out)
 }
