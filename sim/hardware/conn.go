@@ -87,6 +87,7 @@ type Conn struct {
 	onClose  func(error)
 	early    []frame // came before there was a receiver
 	err      error
+	pinger   resting      // see Rest
 	unheard  *unheard     // nil: what is sent is acknowledged
 	stall    *stall       // nil: no cut is in the way
 	floating *floatingEnd // nil: the address that was dialled stays where it is
@@ -347,7 +348,7 @@ func (s *Sockets) attach(c *Conn) {
 // detach takes a closed end out of its owner's list, and drops its callbacks: the other end may live on for days, and
 // would keep all the memory of this end's owner through them.
 func (c *Conn) detach() {
-	c.receiver, c.onClose = nil, nil
+	c.receiver, c.onClose, c.pinger = nil, nil, resting{}
 	ends := c.owner.ends
 	last := len(ends) - 1
 	if c.place > last || ends[c.place] != c { // the owner has ended

@@ -1,6 +1,7 @@
 package hardware
 
 import (
+	"slices"
 	"time"
 
 	"ksim/sim"
@@ -22,6 +23,16 @@ type kept struct {
 func (c *Conn) Sound() bool {
 	_, _, ok := c.way()
 	return ok
+}
+
+// Rest lets the owner of a Sound connection leave out its own pings. Resume is called once, before something happens
+// that could make a ping fail, unless this end has been closed by then.
+func (c *Conn) Rest(pinger Checker) {
+	n := c.net
+	if len(n.resting) == cap(n.resting) {
+		n.resting = slices.DeleteFunc(n.resting, (*Conn).Closed)
+	}
+	c.pinger, n.resting = resting{pinger, n.dc.kernel.Cause()}, append(n.resting, c)
 }
 
 // sound returns how long a ping and its answer take, if a server of this package would answer it.
@@ -122,9 +133,16 @@ func (n *network) disturb() {
 			cc.ping()
 		}
 	}
+	for _, c := range n.resting {
+		if !c.closed {
+			k.Because(c.pinger.cause)
+			c.pinger.checker.Resume()
+		}
+	}
 	k.Because(cause)
 	clear(list)
-	n.kept = list[:0]
+	clear(n.resting)
+	n.kept, n.resting = list[:0], n.resting[:0]
 }
 
 // Received returns when the last message arrived, or when the connection was made. A client's pings count.

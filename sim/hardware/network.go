@@ -24,6 +24,7 @@ type network struct {
 	passing   passings
 	settled   sim.Time      // when something last happened that could stop what passes a proxy
 	kept      []*clientConn // whose pings are computed
+	resting   []*Conn       // whose owners leave out their pings; see Conn.Rest
 }
 
 type pair struct{ from, to int }

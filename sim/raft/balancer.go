@@ -163,7 +163,7 @@ func (sc *subConn) lost(conn *hardware.Conn, err error) {
 }
 
 // Run is the keepalive: a ping when nothing has come for KeepAliveTime, and the end KeepAliveTimeout later. Pings whose
-// answer is certain are not sent.
+// answer is certain are not sent, and no timer runs for them.
 func (sc *subConn) Run() {
 	c := sc.client
 	if sc.conn == nil {
@@ -172,6 +172,12 @@ func (sc *subConn) Run() {
 	heard := max(sc.conn.Received(), sc.answered)
 	silent := c.now().Sub(heard)
 	switch {
+	case (!sc.pinged || silent < c.config.KeepAliveTime) && sc.conn.Sound():
+		sc.pinged = false
+		if silent >= c.config.KeepAliveTime {
+			sc.answered = c.now()
+		}
+		sc.conn.Rest(sc)
 	case silent < c.config.KeepAliveTime:
 		sc.pinged = false
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime-silent, "keepalive", sc)
@@ -182,9 +188,6 @@ func (sc *subConn) Run() {
 		sc.lost(conn, errKeepalive)
 	case len(sc.calls) == 0: // no ping without a stream
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
-	case !sc.pinged && sc.conn.Sound(): // as if it was sent
-		sc.answered = c.now()
-		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	default:
 		if !sc.pinged {
 			sc.pinged = true
@@ -193,6 +196,14 @@ func (sc *subConn) Run() {
 		}
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTimeout, "keepalive", sc)
 	}
+}
+
+// Resume sets the timer for the next ping, as if all the earlier ones had been sent and answered.
+func (sc *subConn) Resume() {
+	c := sc.client
+	heard, period := max(sc.conn.Received(), sc.answered), c.config.KeepAliveTime
+	sc.answered = heard.Add(c.now().Sub(heard) / period * period)
+	sc.health = c.scope().AtRun(sc.answered.Add(period), "keepalive", sc)
 }
 
 // awaitAck ends the connection when nothing that was sent has been acknowledged for KeepAliveTimeout: gRPC sets that as
