@@ -17,12 +17,12 @@ var amountType = types.NewOpaqueType("kubernetes.Quantity")
 // amount is a quantity as a CEL value.
 type amount struct{ q resource.Quantity }
 
-// enormous matches quantities whose digits would fill the memory when they are compared or added.
-var enormous = regexp.MustCompile(`[eE][-+]?[0-9]{4}|.{1000}`)
+// enormous matches exponents whose digits would fill the memory when quantities are compared or added.
+var enormous = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
 
 func parseAmount(text ref.Val) ref.Val {
 	written := string(text.(types.String))
-	if enormous.MatchString(written) {
+	if len(written) >= 1000 || enormous.MatchString(written) {
 		return types.WrapErr(resource.ErrNumeric)
 	}
 	q, err := resource.ParseQuantity(written)

@@ -10,7 +10,6 @@ package cli
 import (
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -204,15 +203,23 @@ func (v *value) Set(text string) error {
 	return v.read(text)
 }
 
-// flagLine describes a flag in a help text.
-var flagLine = regexp.MustCompile(`(?m)^ +(?:-(.), )?--(\S+) +(.*)$`)
+// flagLine reads a line of a help text such as "  -o, --output  the format"; ok is false if it describes no flag.
+func flagLine(line string) (short, flag, usage string, ok bool) {
+	before, rest, ok := strings.Cut(strings.TrimSuffix(line, "\n"), " --")
+	flag, usage, _ = strings.Cut(rest, " ")
+	before, short = strings.TrimSpace(before), strings.Trim(before, " -,")
+	return short, flag, strings.TrimLeft(usage, " "), ok && (before == "" || before == "-"+short+",")
+}
 
 // Flags adds the flags that a help text describes. Each sets the field of that name; what that has is the default. A
 // pointer stays nil if the flag is not given.
 func Flags(c *cobra.Command, options any, text string) {
 	f := c.Flags()
-	for _, line := range flagLine.FindAllStringSubmatch(text, -1) {
-		short, flag, usage := line[1], line[2], line[3]
+	for line := range strings.Lines(text) {
+		short, flag, usage, ok := flagLine(line)
+		if !ok {
+			continue
+		}
 		checked := func(kind, text string, read func(text string) error) {
 			f.VarP(&value{text, kind, read}, flag, short, usage)
 		}

@@ -54,8 +54,10 @@ func (c *Sizes) of(obj api.Object, writer string) int {
 	v := reflect.ValueOf(obj).Elem()
 	apiVersion := obj.GetObjectKind().GroupVersionKind().GroupVersion().String()
 	rest, status := 0, 0
-	for _, f := range c.typeOf(v.Type()).fields {
-		if n := c.fieldSize(&f, v.Field(f.index)); f.name == "status" {
+	fields := c.typeOf(v.Type()).fields
+	for i := range fields {
+		f := &fields[i]
+		if n := c.fieldSize(f, v.Field(f.index)); f.name == "status" {
 			status = n
 		} else {
 			rest += n
@@ -92,9 +94,10 @@ type ownedType struct {
 type ownedField struct {
 	index    int
 	name     string
-	key      string // of the items of a list that are owned one by one
-	required bool   // it is there even if it is empty
-	set      bool   // a list whose values are owned one by one
+	key      string     // of the items of a list that are owned one by one
+	required bool       // it is there even if it is empty
+	set      bool       // a list whose values are owned one by one
+	of       *ownedType // the struct that it is, points to or lists; nil: none has been met
 }
 
 // unowned fields of metadata belong to nobody (fieldmanager/stripmeta.go).
@@ -135,7 +138,7 @@ func (c *Sizes) typeOf(t reflect.Type) *ownedType {
 		merged := strings.Contains(f.Tag.Get("patchStrategy"), "merge")
 		key := f.Tag.Get("patchMergeKey")
 		owned.fields = append(owned.fields,
-			ownedField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == ""})
+			ownedField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == "", nil})
 	}
 	c.owned[t] = owned
 	return owned
@@ -144,7 +147,7 @@ func (c *Sizes) typeOf(t reflect.Type) *ownedType {
 // fieldSize returns the length of "f:name":{...}, with its comma; 0 if the field is absent.
 func (c *Sizes) fieldSize(f *ownedField, v reflect.Value) int {
 	if f.name == "" { // its fields are those of the struct around it
-		return c.structSize(v)
+		return c.structSize(f, v)
 	}
 	if !f.required && v.IsZero() {
 		return 0
@@ -152,8 +155,11 @@ func (c *Sizes) fieldSize(f *ownedField, v reflect.Value) int {
 	return len(`"f:":{},`) + len(f.name) + c.contentSize(f, v)
 }
 
-func (c *Sizes) structSize(v reflect.Value) (size int) {
-	t := c.typeOf(v.Type())
+func (c *Sizes) structSize(f *ownedField, v reflect.Value) (size int) {
+	if f.of == nil {
+		f.of = c.typeOf(v.Type())
+	}
+	t := f.of
 	if t.whole {
 		return 0
 	}
@@ -172,11 +178,11 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 		if v.IsNil() || v.Elem().Kind() != reflect.Struct {
 			return 0
 		}
-		if size = c.structSize(v.Elem()); size > 0 {
+		if size = c.structSize(f, v.Elem()); size > 0 {
 			size += itself
 		}
 	case reflect.Struct:
-		return c.structSize(v)
+		return c.structSize(f, v)
 	case reflect.Map:
 		for _, key := range v.MapKeys() { // any order: a sum
 			size += len(`"f:":{},`) + key.Len()
@@ -189,7 +195,7 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 			switch item := v.Index(i); {
 			case f.key != "" && item.Kind() == reflect.Struct:
 				size += len(`"k:{\"\":}":{},`) + len(f.key) + c.keySize(f.key, item)
-				if n := c.structSize(item); n > 0 {
+				if n := c.structSize(f, item); n > 0 {
 					size += itself + n
 				}
 			case f.set && item.Kind() == reflect.String:
