@@ -2,13 +2,16 @@ package dump
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
@@ -18,7 +21,7 @@ import (
 func (d *Dump) clean(notes *notes) {
 	d.servers = d.stored.mirrors("kube-apiserver-")
 	d.external = len(d.servers) > 0 && len(d.stored.mirrors("etcd-")) == 0
-	d.stored.drop(func(obj api.Object) bool { return madeAnew(obj, notes) })
+	d.stored.drop(func(obj api.Object) bool { return madeAnew(obj, notes) || d.damaged(obj) })
 	d.owned = map[types.UID][]*corev1.Pod{}
 	for _, pod := range each[*corev1.Pod](d.stored) {
 		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !ended(pod) {
@@ -26,7 +29,6 @@ func (d *Dump) clean(notes *notes) {
 		}
 	}
 	for _, obj := range d.stored.all {
-		defaults.Set(obj)
 		switch o := obj.(type) {
 		case *corev1.Node:
 			cleanNode(o, notes)
@@ -40,6 +42,27 @@ func (d *Dump) clean(notes *notes) {
 			notes.aboutKind(api.ResourceOf(obj), obj)
 		}
 	}
+}
+
+// damaged fills in the defaults of an object, and reports whether it is a workload or an autoscaler that its controller
+// could not work with: it lacks a required field, or has a wrong selector or metric, or a negative number. Other rules
+// have become stricter over time, so a real cluster may break them. Other kinds do no harm if they are incomplete.
+func (d *Dump) damaged(obj api.Object) bool {
+	defaults.Set(obj)
+	resource := api.ResourceOf(obj)
+	if !slices.Contains([]*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets,
+		api.DaemonSets, api.Jobs, api.CronJobs, api.HorizontalPodAutoscalers}, resource) {
+		return false
+	}
+	for _, e := range api.ValidateStored(resource, obj) {
+		if e.Type == field.ErrorTypeRequired || strings.Contains(e.Field+e.Detail, "selector") ||
+			e.Detail == validation.IsNegativeErrorMsg || strings.HasPrefix(e.Field, "spec.metrics") {
+			d.LeftOut = append(d.LeftOut, fmt.Sprintf("%q is left out, because API servers would refuse it: %v",
+				api.EventName(obj), e))
+			return true
+		}
+	}
+	return false
 }
 
 // kubeadmMaps are the ConfigMaps that lead to the machines of the cluster.

@@ -32,7 +32,7 @@ type Dump struct {
 	Objects     int      // that the files hold
 	Pods        int      // of these
 	NotModelled []string // what the simulated cluster does not do as the real one, and what hangs on it
-	LeftOut     []string // what the copy lacks of an etcd snapshot; NotModelled says that, too
+	LeftOut     []string // objects that could not be copied; NotModelled says that, too
 	// Webhooks is a List of the webhook configurations, nil if there are none. They are to be created when the pods run:
 	// the real cluster did not have to start with its webhooks down.
 	Webhooks []byte

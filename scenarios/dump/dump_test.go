@@ -221,3 +221,11 @@ func TestBadDumpIsTold(t *testing.T) {
 		assert.ErrorContains(t, err, want)
 	}
 }
+
+func TestAWorkloadThatItsControllerCannotWorkWithIsLeftOut(t *testing.T) {
+	d := read(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: bare, namespace: shop},
+  spec: {selector: {app: bare}}}`)
+	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "bare"))
+	assert.Equal(t, []string{`"replicationcontroller/shop/bare" is left out, because API servers would refuse it: ` +
+		"spec.template: Required value"}, d.LeftOut)
+}

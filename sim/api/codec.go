@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -163,10 +164,14 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 
 // Codec decodes stored values once for everybody: the API servers of a simulation share it, and share the objects that
 // it returns. It holds no state of the cluster: every answer is the one that the bytes give, whoever asked before.
+//
+// A real API server fills in defaults whenever it reads. What simulated servers write has them already, so the codec
+// skips that work until Admit has seen a value without them.
 type Codec struct {
 	decoded  []decoded              // the slot of a revision is its remainder; a newer revision takes an older one's slot
 	siblings map[string]Stored      // pods by what their names begin with: the last one made of a template
 	numbered map[reflect.Type][]int // see fieldsOf
+	defaults bool                   // a stored value may lack its defaults
 }
 
 type decoded struct {
@@ -214,9 +219,14 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 	}
 	var obj Object
 	var err error
-	if r == Pods && before.Object == nil {
+	switch {
+	case c.defaults:
+		if obj, err = Decode(r, value, modRevision); err == nil {
+			defaults.Set(obj)
+		}
+	case r == Pods && before.Object == nil:
 		obj, err = c.decodeNewPod(value, modRevision)
-	} else {
+	default:
 		obj, err = c.decodeAfter(r, value, modRevision, before)
 	}
 	if err != nil {
@@ -231,6 +241,40 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 		*d = decoded{modRevision, value, obj}
 	}
 	return obj, nil
+}
+
+// Admit returns what is wrong with a value that somebody other than an API server wants to put into etcd. A real etcd
+// stores anything. Real API servers then fail to list that kind, or controllers crash, and ksim models neither.
+func (c *Codec) Admit(key string, value []byte) error {
+	const unreadable = "ksim does not show API servers with an object that they cannot read: "
+	all := Resources()
+	if group, _, _ := strings.Cut(strings.TrimPrefix(key, "/registry/"), "/"); strings.Contains(group, ".") {
+		all = append(slices.Clone(all), &Resource{Prefix: "/registry/" + group + "/",
+			New: func() Object { return &unstructured.Unstructured{} }})
+	}
+	i := slices.IndexFunc(all, func(r *Resource) bool { return strings.HasPrefix(key, r.Prefix) })
+	if i < 0 {
+		return nil
+	}
+	r := all[i]
+	read, err := Decode(r, value, 1)
+	if err != nil {
+		return fmt.Errorf(unreadable+"%w", err)
+	}
+	if r.Plural == "" { // a custom resource
+		return nil
+	}
+	if own := r.Key(read.GetNamespace(), read.GetName()); own != key {
+		return fmt.Errorf(unreadable+"this one belongs at %s", own)
+	}
+	obj := read.DeepCopyObject().(Object)
+	defaults.Set(obj)
+	if errs := ValidateStored(r, obj); len(errs) > 0 {
+		return fmt.Errorf("ksim does not model a cluster with an object that API servers would refuse: %w",
+			Invalid(r, obj.GetName(), errs))
+	}
+	c.defaults = c.defaults || !reflect.DeepEqual(obj, read)
+	return nil
 }
 
 // Known returns the object of a value that was decoded not long ago, else nil. It does not keep value.

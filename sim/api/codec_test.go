@@ -242,3 +242,22 @@ func TestSameLabels(t *testing.T) {
 	require.False(t, SameLabels(nil, a))
 	require.Zero(t, testing.AllocsPerRun(10, func() { SameLabels(a, b) }))
 }
+
+// Somebody puts protobuf straight into etcd. Controllers rely on defaults and validation, and would panic without them.
+func TestAValueFromOutsideIsValidatedAndReadWithItsDefaults(t *testing.T) {
+	const key = "/registry/controllers/default/web"
+	codec := NewCodec()
+	rc := &corev1.ReplicationController{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
+	value, err := Encode(rc)
+	require.NoError(t, err)
+	assert.ErrorContains(t, codec.Admit(key, value), "spec.template: Required value")
+
+	rc.Spec.Template = &corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "web"}},
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "nginx"}}}}
+	value, err = Encode(rc)
+	require.NoError(t, err)
+	require.NoError(t, codec.Admit(key, value))
+	read, err := codec.Decode(ReplicationControllers, value, 7)
+	require.NoError(t, err)
+	assert.Equal(t, ptr.To[int32](1), read.(*corev1.ReplicationController).Spec.Replicas)
+}

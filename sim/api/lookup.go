@@ -1,7 +1,6 @@
 package api
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -261,29 +260,4 @@ func matchesRequirement(r *corev1.NodeSelectorRequirement, value string, has boo
 		return r.Operator == corev1.NodeSelectorOpGt && is > bound || r.Operator == corev1.NodeSelectorOpLt && is < bound
 	}
 	return false
-}
-
-// CheckStored returns what is wrong with a value that somebody other than an API server wants to put into etcd. A real
-// API server would no longer list objects of that kind, which is not modelled.
-func CheckStored(key string, value []byte) error {
-	const message = "ksim does not show API servers with an object that they cannot read: "
-	all := Resources()
-	if group, _, _ := strings.Cut(strings.TrimPrefix(key, "/registry/"), "/"); strings.Contains(group, ".") {
-		all = append(slices.Clone(all), &Resource{Prefix: "/registry/" + group + "/",
-			New: func() Object { return &unstructured.Unstructured{} }})
-	}
-	for _, r := range all {
-		if !strings.HasPrefix(key, r.Prefix) {
-			continue
-		}
-		object, err := Decode(r, value, 1)
-		if err != nil {
-			return fmt.Errorf(message+"%w", err)
-		}
-		if own := r.Key(object.GetNamespace(), object.GetName()); r.Plural != "" && own != key {
-			return fmt.Errorf(message+"this one belongs at %s", own)
-		}
-		return nil
-	}
-	return nil
 }

@@ -111,6 +111,16 @@ func Validate(r *Resource, obj Object) field.ErrorList {
 	return errs
 }
 
+// ValidateStored checks a defaulted object that gets into etcd without an API server. It may have been updated since it
+// was created, so it may have what is forbidden in a new object. Nothing acts on a kind that is only stored, and so
+// such an object may have any content.
+func ValidateStored(r *Resource, obj Object) field.ErrorList {
+	if !r.Modelled && r != CustomResourceDefinitions {
+		return nil
+	}
+	return Validate(r, obj).Filter(field.NewErrorTypeMatcher(field.ErrorTypeForbidden))
+}
+
 // ValidateUpdate checks an object that is to replace old, or a subresource of it, after PrepareForUpdate.
 func ValidateUpdate(obj, old Object, subresource string) field.ErrorList {
 	return validation.Update(obj, old, subresource)

@@ -113,7 +113,7 @@ func (r *rpc) serve(p *sim.Proc) error {
 	}
 	request, err := forMember(name, message)
 	if err == nil && r.read {
-		err = checkValues(request)
+		err = checkValues(api.CodecOf(p.Kernel()), request)
 	}
 	if err != nil {
 		return err

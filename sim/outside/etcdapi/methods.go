@@ -113,14 +113,14 @@ func forMember(method string, message any) (any, error) {
 	return &m.AuthRequest, nil
 }
 
-// checkValues refuses a request that may store a value which the simulated API servers cannot read.
-func checkValues(request any) error {
+// checkValues refuses a request that may store a value which the simulated API servers cannot read or would refuse.
+func checkValues(codec *api.Codec, request any) error {
 	switch r := request.(type) {
 	case *raft.PutRequest:
 		if r == nil || r.IgnoreValue {
 			return nil
 		}
-		if err := api.CheckStored(string(r.Key), r.Value); err != nil {
+		if err := codec.Admit(string(r.Key), r.Value); err != nil {
 			return unimplemented("%v", err)
 		}
 	case *raft.TxnRequest:
@@ -128,7 +128,7 @@ func checkValues(request any) error {
 			return nil
 		}
 		for _, op := range slices.Concat(r.Success, r.Failure) {
-			if err := cmp.Or(checkValues(op.Put), checkValues(op.Txn)); err != nil {
+			if err := cmp.Or(checkValues(codec, op.Put), checkValues(codec, op.Txn)); err != nil {
 				return err
 			}
 		}

@@ -208,7 +208,7 @@ func (c *ctl) readable(key string, value []byte) error {
 	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // only etcd is there
 		return nil
 	}
-	return api.CheckStored(key, value)
+	return api.CodecOf(c.proc.Kernel()).Admit(key, value)
 }
 
 func (c *ctl) putCommand() *command {
