@@ -65,6 +65,7 @@ func (d *Dump) storeCustom() error {
 	for _, obj := range d.objects() {
 		there[obj.GetUID()] = true
 	}
+	d.restored.UIDs = there
 	for _, c := range d.custom {
 		c.SetManagedFields(nil)
 		c.SetOwnerReferences(slices.DeleteFunc(c.GetOwnerReferences(),
@@ -72,6 +73,7 @@ func (d *Dump) storeCustom() error {
 		if c.GetUID() == "" {
 			c.SetUID(types.UID("made-up:" + c.key))
 		}
+		there[c.GetUID()] = true
 		value, err := api.Encode(c.Object)
 		if err != nil {
 			return err

@@ -60,6 +60,18 @@ func SafeEncodeString(text string) string {
 // NewUID draws a random (version 4) UUID.
 func NewUID(s *sim.Stream) types.UID { return types.UID(NewUUID(s)) }
 
+// Origin is what the API servers of a simulation must know of the cluster that it is a copy of.
+type Origin struct {
+	// UIDs are those of its objects. If ksim has made them, the same seed would draw them again.
+	UIDs map[types.UID]bool
+}
+
+// OriginOf returns the origin of a simulation. It is empty for a new cluster.
+func OriginOf(k *sim.Kernel) *Origin {
+	type key struct{}
+	return k.Memo(key{}, func() any { return &Origin{} }).(*Origin)
+}
+
 // NewUUID draws a random (version 4) UUID as text.
 func NewUUID(s *sim.Stream) string {
 	const digits = "0123456789abcdef"

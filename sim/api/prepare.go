@@ -167,6 +167,23 @@ func generateSelector(j *batchv1.Job) {
 	}
 }
 
+// prefixedJobLabels is the minor release from which the generated labels of a Job also have batch.kubernetes.io/ before
+// their names, and its selector uses that form (pkg/registry/batch/job/strategy.go, v1.27).
+const prefixedJobLabels = 27
+
+// withoutPrefixedLabels turns what generateSelector has added into what the releases before add.
+func withoutPrefixedLabels(j *batchv1.Job) {
+	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector {
+		return
+	}
+	delete(j.Spec.Template.Labels, batchv1.JobNameLabel)
+	delete(j.Spec.Template.Labels, batchv1.ControllerUidLabel)
+	delete(j.Spec.Selector.MatchLabels, batchv1.ControllerUidLabel)
+	if _, set := j.Spec.Selector.MatchLabels["controller-uid"]; !set {
+		j.Spec.Selector.MatchLabels["controller-uid"] = string(j.UID)
+	}
+}
+
 // templateGeneration counts the templates of a DaemonSet, in an annotation (pkg/apis/apps/v1/conversion.go).
 func templateGeneration(d *appsv1.DaemonSet) int64 {
 	n, err := strconv.ParseInt(d.Annotations[appsv1.DeprecatedTemplateGeneration], 10, 64)

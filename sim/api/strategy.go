@@ -3,9 +3,11 @@ package api
 import (
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"ksim/sim"
@@ -21,10 +23,12 @@ func SetDefaults(obj Object) { defaults.Set(obj) }
 
 // CreateOptions is what BeforeCreate takes from the server that runs it.
 type CreateOptions struct {
-	Valid     bool        // the object is built in, and a test validates it
-	Namespace string      // of the request
-	Now       metav1.Time // the server's clock
-	Stream    *sim.Stream // draws the UID and the suffix of a generated name
+	Valid     bool               // the object is built in, and a test validates it
+	Namespace string             // of the request
+	Now       metav1.Time        // the server's clock
+	Minor     int                // of the server's release; 0: the newest
+	Stream    *sim.Stream        // draws the UID and the suffix of a generated name
+	Taken     map[types.UID]bool // are not drawn
 }
 
 // BeforeCreate makes a decoded, defaulted object ready to be stored and checks it (apiserver
@@ -34,7 +38,9 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 	obj.SetDeletionTimestamp(nil)
 	obj.SetDeletionGracePeriodSeconds(nil)
 	obj.SetCreationTimestamp(metav1.NewTime(o.Now.Truncate(time.Second)))
-	obj.SetUID(NewUID(o.Stream))
+	for obj.SetUID(NewUID(o.Stream)); o.Taken[obj.GetUID()]; {
+		obj.SetUID(NewUID(o.Stream))
+	}
 	if obj.GetName() == "" && obj.GetGenerateName() != "" {
 		obj.SetName(GenerateName(obj.GetGenerateName(), o.Stream))
 	}
@@ -42,6 +48,9 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 		return err
 	}
 	PrepareForCreate(obj)
+	if job, ok := obj.(*batchv1.Job); ok && 0 < o.Minor && o.Minor < prefixedJobLabels {
+		withoutPrefixedLabels(job)
+	}
 	if !o.Valid {
 		if errs := Validate(r, obj); len(errs) > 0 {
 			return Invalid(r, obj.GetName(), errs)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -299,9 +300,9 @@ func (f *found) generatedSelector(j *batchv1.Job) {
 	for _, l := range [...][2]string{{"controller-uid", string(j.UID)}, {"job-name", j.Name},
 		{batchv1.ControllerUidLabel, string(j.UID)}, {batchv1.JobNameLabel, j.Name}} {
 		value, has := j.Spec.Template.Labels[l[0]]
-		if !has {
+		if prefixed := strings.Contains(l[0], "/"); !has && !prefixed { // a Job from before v1.27 lacks those
 			f.required(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
-		} else if value != l[1] {
+		} else if has && value != l[1] {
 			f.invalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 )
 
 // Install says what runs the control plane.
@@ -52,6 +53,7 @@ type Cluster struct {
 // Restored is a cluster that existed elsewhere: what its etcd holds when the machines are switched on.
 type Restored struct {
 	Keys []Key
+	UIDs map[types.UID]bool // of the objects in them
 	// Nodes are the statuses that say what each node has, and what of it pods can have, by its name.
 	Nodes map[string]*corev1.NodeStatus
 	// HostPaths are what pods mount of their nodes, and so is on every node.

@@ -125,7 +125,8 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
 		made := o.DeepCopyObject().(api.Object)
-		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, Valid: true}
+		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, Valid: true,
+			Taken: s.origin.UIDs}
 		if err := api.BeforeCreate(r, made, how); err != nil {
 			return false
 		}

@@ -35,6 +35,7 @@ type Server struct {
 	release     *api.Release
 	options     options
 	random      *sim.Stream
+	origin      *api.Origin
 	machineName string
 	authority   string           // who has signed its certificate
 	podChecks   policy.Evaluator // of Pod Security; nil: not needed yet
@@ -130,7 +131,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 func (f *family) start(p *hardware.Process, release *api.Release, argv []string) {
 	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), family: f, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, doneHooks: map[string]bool{}}
-	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
+	s.random, s.origin = s.kernel.Rand(componentName+"/"+s.machineName), api.OriginOf(s.kernel)
 	flags := newFlags(&s.options, release.Minor)
 	if !flags.ParseOrExit(p, argv) {
 		return
