@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -149,7 +150,7 @@ func (m *memory) ending(p *PodLife) string {
 	switch {
 	case p.Gone == never:
 		return ""
-	case kind(p.Owner) == "node" && (!m.powered(p.Node, p.Gone) || slices.ContainsFunc(m.run.Pods, returns)):
+	case kind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.run.Pods, returns)):
 		return ""
 	case kind(p.Owner) == "node":
 		return "Withdrawn"
@@ -166,6 +167,23 @@ func (m *memory) ending(p *PodLife) string {
 		return "Stopped"
 	}
 	return "Confirmed"
+}
+
+// removedByKubelet reports whether a pod's kubelet has deleted its object. If anybody else deletes a mirror pod, its
+// static pod goes on running.
+func (m *memory) removedByKubelet(p *PodLife) bool {
+	const near = time.Second // chosen: more than the answer to a write takes
+	log := m.run.Log
+	if log == nil {
+		return false
+	}
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= p.Gone.Add(-near) })
+	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) < p.Gone.Add(near); id++ {
+		if e := log.Event(id); e.Object == p.Name && e.Reason == "Deleted" && e.Component == "kubelet" {
+			return true
+		}
+	}
+	return false
 }
 
 // leftOut reports whether the story tells an event with others, or not at all.
