@@ -12,6 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim"
@@ -117,6 +119,34 @@ func (q Query) Get(do func(*api.Request) (*api.Response, error)) ([]Metrics, err
 	var list List
 	err = json.Unmarshal([]byte(resp.Body), &list)
 	return list.Items, err
+}
+
+// Table is Get for a client that wants a table. Each row has its whole object (metrics-server pkg/api/table.go, v0.7).
+func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Table, error) {
+	all, err := q.Get(do)
+	if err != nil {
+		return nil, err
+	}
+	t := &metav1.Table{Rows: []metav1.TableRow{}, ColumnDefinitions: []metav1.TableColumnDefinition{
+		{Name: "Name", Type: "string", Format: "name", Description: "Name of the resource"},
+		{Name: "cpu", Type: "string", Format: "quantity"}, {Name: "memory", Type: "string", Format: "quantity"},
+		{Name: "Window", Type: "string", Format: "duration"}}}
+	for _, m := range all {
+		cpu, memory := m.Usage.Cpu(), m.Usage.Memory()
+		for _, c := range m.Containers {
+			cpu.Add(*c.Usage.Cpu())
+			memory.Add(*c.Usage.Memory())
+		}
+		m.APIVersion, m.Kind = GroupVersion, map[string]string{"pods": "PodMetrics", "nodes": "NodeMetrics"}[q.Resource]
+		text, _ := json.Marshal(m) // cannot fail: it was JSON
+		obj := &unstructured.Unstructured{}
+		if err := obj.UnmarshalJSON(text); err != nil {
+			return nil, err
+		}
+		t.Rows = append(t.Rows, metav1.TableRow{Object: runtime.RawExtension{Object: obj},
+			Cells: []any{m.Name, cpu.String(), memory.String(), m.Window.Duration.String()}})
+	}
+	return t, nil
 }
 
 // KubeletPath is where a kubelet serves its Readings.

@@ -4,8 +4,10 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/api/metrics"
 	"ksim/sim/api/route"
 	"ksim/sim/outside/kubeapi/openapi"
 )
@@ -28,7 +30,28 @@ func (x *exchange) servePath() error {
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query
 	}
+	if q, ok := metrics.Parse(path); ok && q.Resource != "" && x.accepted()[0].as == asTable {
+		return x.serveMetricsTable(q)
+	}
 	return x.passOn(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
+}
+
+// serveMetricsTable answers kubectl get podmetrics, and nodemetrics.
+func (x *exchange) serveMetricsTable(q metrics.Query) error {
+	t, err := q.Table(x.do)
+	if err != nil {
+		return err
+	}
+	x.format = x.accepted()[0]
+	x.format.media = mediaJSON
+	if t, err = x.table(t, metav1.ListMeta{}); err != nil {
+		return err
+	}
+	body, err := x.encodeText(t)
+	if err == nil {
+		x.send(200, mediaJSON, body)
+	}
+	return err
 }
 
 // passOn sends a request whose answer is a text, and writes that.

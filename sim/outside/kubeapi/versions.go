@@ -68,6 +68,9 @@ func (x *exchange) wireType() message {
 // shown returns a stored object in the version of the URL, with its kind. The caller may change the first level of the
 // result. If wireType is not nil, the result has that type.
 func (x *exchange) shown(obj api.Object) (api.Object, error) {
+	if x.mapping == nil { // another server has made it
+		return obj, nil
+	}
 	switch u, untyped := x.mapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
 	case x.request.View != nil && x.kind() == x.mapping.GVK:
 		return x.request.View.Show(obj)

@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -15,7 +16,7 @@ import (
 	"ksim/sim/shell/kubectl/output"
 )
 
-// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: the groups of APIServices.
+// Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: the output as JSON and YAML.
 
 // served is a resource as the server tells of it.
 type served struct {
@@ -29,6 +30,9 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 		return nil, err
 	}
 	preferred, err := k.custom()
+	if err != nil {
+		return nil, err
+	}
 	var custom []*api.Resource
 	for _, res := range preferred {
 		for i, v := range res.Definition.Spec.Versions {
@@ -37,7 +41,49 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 			}
 		}
 	}
-	return discovery.Builtin(k.release()).With(custom, nil), err
+	builtin := discovery.Builtin(k.release())
+	services, err := k.remote(builtin.With(custom, nil))
+	return builtin.With(custom, services), err
+}
+
+// remote returns the versions that the server lists and a catalog lacks: those of APIServices.
+func (k *kubectl) remote(known *discovery.Catalog) (services []discovery.Service, err error) {
+	resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis"})
+	if err != nil {
+		return nil, err
+	}
+	var list metav1.APIGroupList
+	_ = json.Unmarshal([]byte(resp.Body), &list) // a refusal lists nothing
+	for _, group := range list.Groups {
+		for i, v := range group.Versions {
+			gv := schema.GroupVersion{Group: group.Name, Version: v.Version}
+			if known.Version(gv) != nil {
+				continue
+			}
+			if resp, err = k.do(&api.Request{Verb: api.Get, Path: discovery.Path(gv)}); err != nil {
+				return nil, err
+			}
+			services = append(services, discovery.Service{GroupVersion: gv, Priority: -i, Available: resp.Status == 200})
+		}
+	}
+	return services, nil
+}
+
+// incomplete returns kubectl's error for APIServices that do not answer; nil: all do.
+func (k *kubectl) incomplete(c *discovery.Catalog) error {
+	const aggregatedFrom = 27
+	var reasons []string
+	for _, v := range c.Versions {
+		if v.Stale && k.release().Minor >= aggregatedFrom {
+			reasons = append(reasons, v.String()+": stale GroupVersion discovery: "+v.String())
+		} else if v.Stale {
+			reasons = append(reasons, v.String()+": the server is currently unable to handle the request")
+		}
+	}
+	if slices.Sort(reasons); reasons == nil {
+		return nil
+	}
+	return usagef("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
 }
 
 // preferredResources lists each resource in its preferred version, by group and name.
@@ -83,7 +129,7 @@ func runAPIResources(k *kubectl, args []string) error {
 	for i := range all {
 		printResource(w, &all[i], format)
 	}
-	return nil
+	return k.incomplete(c)
 }
 
 func (k *kubectl) wantsResource(s *served) bool {

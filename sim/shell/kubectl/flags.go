@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/api/route"
 	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
@@ -270,6 +271,11 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 		r.Namespace = k.namespace
 	}
 	r.Within, r.Managed = k.timeout, k.printsOwners()
+	if m := k.versionOf(r.Resource); m != nil && r.Subresource == "" {
+		if err := route.UseVersion(r, m); err != nil {
+			return nil, err
+		}
+	}
 	asked, began := r, k.proc.Now()
 	if k.refusal != nil { // known once there is a connection
 		r = &api.Request{Verb: api.Get, Path: "/version", Within: k.timeout}

@@ -37,6 +37,7 @@ type kubectl struct {
 	served    *api.Release    // which the server is; see release
 	cause     string          // --record: the command as the history of rollouts shows it
 	made      []*api.Resource // by CustomResourceDefinitions, when asked
+	versions  []*api.Mapping  // that the arguments name
 	asked     bool
 	mapped    bool // it has looked for types of the server
 	told      bool // whether the server was reached is known

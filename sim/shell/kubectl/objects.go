@@ -13,6 +13,8 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
+	"ksim/sim/api/convert"
+	"ksim/sim/api/metrics"
 )
 
 // What verbs read from the server, and how an object looks to the programs behind kubectl.
@@ -60,6 +62,9 @@ type group struct {
 
 // find is fetch, and can ask the server for a table.
 func (k *kubectl) find(t target, table bool) (group, error) {
+	if t.resource.GVK.Group == metrics.Group {
+		return k.findMetrics(t)
+	}
 	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, Table: table}
 	var err error
 	if t.name == "" {
@@ -151,7 +156,7 @@ func (k *kubectl) shown(obj api.Object) api.Object {
 // omitsTimestamps is the minor release from which a creationTimestamp that is not set is left out, not null.
 const omitsTimestamps = 34
 
-// content is an object as the server writes it in the version that the release shows.
+// content is an object as the server writes it in the version that the user has named, or that the release shows.
 func (k *kubectl) content(obj api.Object) *unstructured.Unstructured {
 	content := &unstructured.Unstructured{}
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(encode(k.shown(obj)), &content.Object); err != nil {
@@ -160,7 +165,16 @@ func (k *kubectl) content(obj api.Object) *unstructured.Unstructured {
 	if _, written := obj.(*unstructured.Unstructured); !written && k.minor() < omitsTimestamps {
 		nullTimestamps(content.Object)
 	}
+	if m := k.versionOf(api.ResourceOf(obj)); m != nil && m.View() != nil {
+		unshape(content.Object, m.GVK)
+	}
 	return content
+}
+
+// unshape turns the content of a stored object into that of another version.
+func unshape(content map[string]any, gvk schema.GroupVersionKind) {
+	content["apiVersion"] = gvk.GroupVersion().String()
+	convert.Unshape(gvk.GroupVersion().String(), gvk.Kind, content)
 }
 
 // nullTimestamps writes what is not set as null, in all metadata of an object and of the templates in it.

@@ -8,7 +8,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
-	"ksim/sim/api/convert"
 	"ksim/sim/api/route"
 	"ksim/sim/userland/program"
 )
@@ -86,9 +85,7 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
 	content := k.content(obj).Object
 	if r.View != nil && r.Subresource != "scale" {
-		version := r.View.GVK.GroupVersion().String()
-		convert.Unshape(version, r.View.GVK.Kind, content)
-		content["apiVersion"] = version
+		unshape(content, r.View.GVK)
 	}
 	return content
 }

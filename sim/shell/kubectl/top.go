@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"ksim/sim/api"
 	"ksim/sim/api/metrics"
 	"ksim/sim/shell/kubectl/output"
@@ -192,4 +194,32 @@ func (k *kubectl) noPodMetrics() error {
 		k.Failf(0, "No resources found in %s namespace.", k.namespace)
 	}
 	return nil
+}
+
+// ofMetrics returns the resource of the metrics API that a word of kubectl get names, such as podmetrics or
+// nodes.metrics.k8s.io; nil: it names none, or the cluster has no such API.
+func (k *kubectl) ofMetrics(plain, group string) *api.Resource {
+	for _, of := range [...]*api.Resource{api.Pods, api.Nodes} {
+		gvk := schema.FromAPIVersionAndKind(metrics.GroupVersion, of.GVK.Kind+"Metrics")
+		inGroup := strings.TrimPrefix(group, gvk.Version+".") == metrics.Group
+		named := plain == strings.ToLower(gvk.Kind) && (inGroup || group == "") || plain == of.Plural && inGroup
+		if !named || k.verb != "get" {
+			continue
+		}
+		if resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis/" + metrics.Group}); err == nil && resp.Status == 200 {
+			return &api.Resource{GVK: gvk, Plural: of.Plural, Namespaced: of.Namespaced}
+		}
+	}
+	return nil
+}
+
+// findMetrics is find for a resource of the metrics API.
+func (k *kubectl) findMetrics(t target) (group, error) {
+	table, err := metrics.Query{Resource: t.resource.Plural, Namespace: k.scopeOf(t.resource), Name: t.name,
+		Labels: k.text("selector"), Fields: k.text("field-selector")}.Table(k.do)
+	found := group{resource: t.resource, table: table}
+	for i := 0; err == nil && i < len(table.Rows); i++ {
+		found.objects = append(found.objects, table.Rows[i].Object.Object.(api.Object))
+	}
+	return found, err
 }

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -95,14 +96,15 @@ func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
 // resourceOf returns the resource that a user's word means.
 func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 	k.mapped = true
-	if res := k.release().ResourceFor(word); res != nil {
+	plain, group, dotted := strings.Cut(strings.ToLower(word), ".")
+	if res := cmp.Or(k.inVersion(plain, group), k.release().ResourceFor(word)); res != nil {
 		return res, nil
 	}
 	custom, err := k.custom()
 	if err != nil {
 		return nil, err
 	}
-	plain, group, dotted := strings.Cut(strings.ToLower(word), ".")
+	version, ofVersion, _ := strings.Cut(group, ".")
 	for _, short := range [...]bool{false, true} { // short names only for what nothing is called in full
 		for _, res := range custom {
 			called := res.Plural == plain || res.Singular == plain
@@ -113,12 +115,43 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 				group == res.GVK.Version+"."+res.GVK.Group) {
 				return res, nil
 			}
+			if v := res.Definition.Served(version); called && v != nil && ofVersion == res.GVK.Group {
+				return api.CustomResource(res.Definition, v), nil
+			}
 		}
+	}
+	if res := k.ofMetrics(plain, group); res != nil {
+		return res, nil
 	}
 	if k.renewed() {
 		return k.resourceOf(word)
 	}
 	return nil, noSuchType(plain)
+}
+
+// inVersion returns the built-in resource of a word that names a version or another group, such as hpa.v1.autoscaling
+// or events.events.k8s.io; nil: it is no such word. From then on, kubectl reads and patches the resource in that version.
+func (k *kubectl) inVersion(plain, group string) *api.Resource {
+	res := k.release().ResourceFor(plain)
+	if res == nil || group == "" {
+		return nil
+	}
+	for _, version := range k.release().Versions(res) {
+		gvk := schema.FromAPIVersionAndKind(version, res.GVK.Kind)
+		if group == gvk.Version+"."+gvk.Group || group == gvk.Group && group != res.GVK.Group {
+			k.versions = append(k.versions, k.release().Mapping(gvk))
+			return res
+		}
+	}
+	return nil
+}
+
+// versionOf returns the version of a resource that the user has named; nil: they have named none.
+func (k *kubectl) versionOf(res *api.Resource) *api.Mapping {
+	if i := slices.IndexFunc(k.versions, func(m *api.Mapping) bool { return m.Resource == res }); i >= 0 {
+		return k.versions[i]
+	}
+	return nil
 }
 
 // noSuchType is the error of a word that means no type (cli-runtime pkg/resource/builder.go).

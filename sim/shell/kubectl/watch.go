@@ -4,12 +4,14 @@ import (
 	"time"
 
 	"github.com/liggitt/tabwriter"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/metrics"
 	"ksim/sim/shell/kubectl/output"
 )
 
@@ -47,6 +49,9 @@ func (g *getter) watch(asked []target) error {
 		}
 	}
 	t := asked[0]
+	if t.resource.GVK.Group == metrics.Group {
+		return apierrors.NewMethodNotSupported(t.resource.GroupResource(), "watch")
+	}
 	began := g.proc.Now()
 	byLabel, byField, err := g.selectors()
 	if err != nil {
