@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/net/websocket"
 
 	"ksim/simtest"
 )
@@ -68,6 +69,38 @@ func (d *dialogue) status() int {
 func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
 	return simtest.Start(t, simtest.Options{Scenario: "testdata/streams.yaml", Speed: simtest.OnDemand,
 		Set: releaseFor(kubectl)})
+}
+
+// The clients for Python and JavaScript use WebSockets without SPDY inside.
+func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
+	c := dial(t, streamsCluster(t).Kubeconfig, "ksim")
+	open := func(path string, protocols ...string) (socket *websocket.Conn, next func() string) {
+		config, err := websocket.NewConfig(strings.Replace(c.url, "https", "wss", 1)+"/api/v1/namespaces/default/"+path, c.url)
+		require.NoError(t, err)
+		config.TlsConfig, config.Protocol = c.transport.TLSClientConfig, protocols
+		socket, err = websocket.DialConfig(config)
+		require.NoError(t, err)
+		require.NoError(t, socket.SetDeadline(time.Now().Add(time.Minute)))
+		return socket, func() (message string) {
+			if err := websocket.Message.Receive(socket, &message); err != nil {
+				return err.Error()
+			}
+			return message
+		}
+	}
+	_, next := open("pods?watch=true&fieldSelector=metadata.name=web&timeoutSeconds=1")
+	assert.Regexp(t, `^\{"type":"ADDED".*"name":"web"`, next())
+	assert.Equal(t, "EOF", next())
+
+	_, next = open("pods/tick/log?limitBytes=6", "binary.k8s.io")
+	assert.Equal(t, []string{"", "tick 1", "EOF"}, []string{next(), next(), next()})
+
+	socket, next := open("pods/web/portforward?ports=80,81", "v4.channel.k8s.io")
+	assert.Equal(t, []string{"\x00P\x00", "\x01P\x00", "\x02Q\x00", "\x03Q\x00"}, []string{next(), next(), next(), next()})
+	assert.Regexp(t, "^\x03error forwarding port 81 .*refused", next())
+	require.NoError(t, websocket.Message.Send(socket, []byte("\x00GET / HTTP/1.0\r\n\r\n")))
+	assert.Regexp(t, "(?s)^\x00HTTP/1.1 200 OK.*nginx", next())
+	assert.Equal(t, "EOF", next())
 }
 
 func TestStreamsOfKubectl(t *testing.T) {

@@ -4,21 +4,23 @@ import (
 	"encoding/binary"
 	"slices"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/outside"
+	"ksim/sim/outside/kubeapi/streams"
 )
 
-// Models how an API server writes a watch (apiserver pkg/endpoints/handlers/watch.go, v0.36). Leaves out: watches over
-// WebSocket, and the end of a watch whose client reads too slowly.
+// Models how an API server writes a watch (apiserver pkg/endpoints/handlers/watch.go, v0.36). Leaves out: the end of a
+// watch whose client reads too slowly.
 
 // watch is a watch that is being written.
 type watch struct {
 	*exchange
+	feed   *streams.Feed // nil: the client uses no WebSocket
+	ended  *sim.Future[struct{}]
 	headed bool // a table with its columns has been sent
 }
 
@@ -29,17 +31,22 @@ func (x *exchange) serveWatch() error {
 		return notAcceptable("only the following media types are accepted: application/json, " +
 			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
 	}
-	if x.call.Header.Get("Upgrade") != "" {
-		return apierrors.NewBadRequest("ksim does not model watches over WebSocket")
+	feed, err := (&streams.Stream{Proc: x.p, Call: x.call, Begin: x.begin}).Feed()
+	if err != nil {
+		return err
 	}
 	if err := x.identify(x.request); err != nil {
 		return err
 	}
-	w, ended := &watch{exchange: x}, sim.NewFuture[struct{}]()
-	defer x.transport.Stream(x.Address, x.request, w.receive, func(err error) { ended.Resolve(struct{}{}, err) }).Cancel()
-	_, err := ended.Await(x.p, sim.Forever)
+	w := &watch{exchange: x, feed: feed, ended: sim.NewFuture[struct{}]()}
+	defer x.transport.Stream(x.Address, x.request, w.receive, w.end).Cancel()
+	if _, err = w.ended.Await(x.p, sim.Forever); err == nil {
+		feed.Close()
+	}
 	return err
 }
+
+func (w *watch) end(err error) { w.ended.Resolve(struct{}{}, err) }
 
 func (w *watch) receive(message any) {
 	switch m := message.(type) {
@@ -48,8 +55,11 @@ func (w *watch) receive(message any) {
 		if media == mediaProtobuf {
 			media += ";stream=watch"
 		}
-		w.begin(m.Status, outside.Header{"Content-Type": {media}})
-		w.call.Waits = w.waitsFor()
+		if w.call.Waits = w.waitsFor(); w.feed != nil {
+			w.feed.Begin(w.end)
+		} else {
+			w.begin(m.Status, outside.Header{"Content-Type": {media}})
+		}
 	case *api.WatchEvent:
 		if !w.call.Heard() {
 			return
@@ -58,7 +68,14 @@ func (w *watch) receive(message any) {
 		if err != nil {
 			data, _ = w.frame(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: it is a Status
 		}
-		w.call.Write(data)
+		switch text := w.format.media != mediaProtobuf; {
+		case w.feed != nil:
+			w.feed.Send(data, text)
+		case text:
+			w.call.Write(data)
+		default:
+			w.call.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
+		}
 	}
 }
 
@@ -74,7 +91,7 @@ func (w *watch) waitsFor() outside.Wait {
 	return outside.ForNothing
 }
 
-// frame returns the bytes of one event: a line of JSON, or a protobuf message after its length.
+// frame returns the bytes of one event: a line of JSON, or a protobuf message.
 func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
 	obj, err := w.content(e)
 	if err != nil {
@@ -88,8 +105,7 @@ func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
 	if w.format.media != mediaProtobuf {
 		return w.encodeText(&event)
 	}
-	data, err := event.Marshal()
-	return append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...), err
+	return event.Marshal()
 }
 
 func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/moby/spdystream/spdy"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim"
 	"ksim/sim/cluster/containerd"
@@ -27,7 +29,8 @@ import (
 // forwarder has the connections that a client forwards to a pod.
 type forwarder struct {
 	*Stream
-	mux         *multiplexer
+	mux         *multiplexer // nil: the client uses the channels of a WebSocket
+	channels    *webSocket
 	sandbox     string
 	complaints  map[string]spdy.StreamId // error streams whose data stream has not come yet, by request ID
 	connections map[spdy.StreamId]*forwarded
@@ -43,22 +46,34 @@ type forwarded struct {
 }
 
 func (s *Stream) portForward() error {
-	h, err := s.negotiate([]string{tunnelled}, []string{forwarding})
+	h, err := s.negotiate([]string{tunnelled, channelsV4, unnamed}, []string{forwarding})
 	if err != nil {
 		return err
+	}
+	var ports []uint16
+	if h.webSocket && h.protocol != tunnelled {
+		if ports, err = s.ports(); err != nil {
+			return err
+		}
 	}
 	opened, err := s.open(nil)
 	if err != nil {
 		return err
 	}
 	conn := s.upgrade(h)
-	var wire io.ReadWriter = conn
-	if h.webSocket {
-		wire = &webSocket{conn: conn}
+	f := &forwarder{Stream: s, sandbox: opened.Sandbox, complaints: map[string]spdy.StreamId{},
+		connections: map[spdy.StreamId]*forwarded{}}
+	read := f.read
+	switch {
+	case ports != nil:
+		f.channels, read = &webSocket{conn: conn}, f.readChannel
+		f.openChannels(ports)
+	case h.webSocket:
+		f.mux = newMultiplexer(&webSocket{conn: conn})
+	default:
+		f.mux = newMultiplexer(conn)
 	}
-	f := &forwarder{Stream: s, mux: newMultiplexer(wire), sandbox: opened.Sandbox,
-		complaints: map[string]spdy.StreamId{}, connections: map[spdy.StreamId]*forwarded{}}
-	s.keepReading(conn, f.read)
+	s.keepReading(conn, read)
 	for {
 		switch message := s.receive().(type) {
 		case kubelet.Forwarded:
@@ -83,16 +98,63 @@ func (f *forwarder) read() error {
 		f.complaints[id] = a.stream
 	case a.opens != nil && c == nil:
 		port, _ := strconv.Atoi(a.opens.Get("Port")) // nothing listens at port 0
-		c = &forwarded{data: a.stream, complaints: f.complaints[id], port: port}
-		f.connections[a.stream] = c
+		f.connect(&forwarded{data: a.stream, complaints: f.complaints[id], port: port})
 		delete(f.complaints, id)
-		f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
 	case c != nil:
 		if _, _ = c.received.Write(a.data); a.ends { // it has a reader
 			c.received.End()
 		}
 	}
 	return nil
+}
+
+// ports reads the ports that a client with channels names in its URL.
+func (s *Stream) ports() (ports []uint16, err error) {
+	if !s.Query.Has("ports") {
+		return nil, apierrors.NewBadRequest(`query parameter "port" is required`) // the kubelet's name for it
+	}
+	for text := range strings.SplitSeq(strings.Join(s.Query["ports"], ","), ",") {
+		const most = 128 // the number of a channel is one byte
+		port, err := strconv.ParseUint(text, 10, 16)
+		if err != nil || port == 0 || len(ports) == most {
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("ports: %q, want up to %d numbers from 1 to 65535", text, most))
+		}
+		ports = append(ports, uint16(port))
+	}
+	return ports, nil
+}
+
+// openChannels makes one connection to each port. Each has a channel for data and one for errors, and both begin with
+// the port's number.
+func (f *forwarder) openChannels(ports []uint16) {
+	for i, port := range ports {
+		c := &forwarded{data: spdy.StreamId(2 * i), complaints: spdy.StreamId(2*i + 1), port: int(port)}
+		f.write(c.data, binary.LittleEndian.AppendUint16(nil, port))
+		f.write(c.complaints, binary.LittleEndian.AppendUint16(nil, port))
+		f.connect(c)
+	}
+}
+
+// readChannel acts on the client's next message, whose first byte is its channel.
+func (f *forwarder) readChannel() error {
+	message, err := f.channels.message()
+	if len(message) > 0 && f.connections[spdy.StreamId(message[0])] != nil {
+		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // it has a reader
+	}
+	return err
+}
+
+func (f *forwarder) write(stream spdy.StreamId, data []byte) {
+	if f.mux != nil {
+		f.mux.write(stream, data)
+	} else {
+		f.channels.send(opBinary, append([]byte{byte(stream)}, data...))
+	}
+}
+
+func (f *forwarder) connect(c *forwarded) {
+	f.connections[c.data] = c
+	f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
 }
 
 // forward serves a connection until one side ends it.
@@ -102,10 +164,14 @@ func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 		more, err = f.answer(p, c, requests)
 	}
 	if err != nil {
-		f.mux.write(c.complaints, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
+		f.write(c.complaints, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
 	}
-	f.mux.finish(c.data, c.complaints)
-	delete(f.connections, c.data)
+	if delete(f.connections, c.data); f.mux != nil {
+		f.mux.finish(c.data, c.complaints)
+	} else if len(f.connections) == 0 { // a channel cannot be closed by itself
+		f.channels.close()
+		f.finish(nil)
+	}
 }
 
 // ask asks the kubelet for a page. Without a path, the kubelet only connects.
@@ -137,7 +203,7 @@ func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (m
 		}
 	}
 	request.Close = request.Close || request.ContentLength != 0 // nobody reads the body
-	f.mux.write(c.data, encodePage(page, request))
+	f.write(c.data, encodePage(page, request))
 	return !request.Close, nil
 }
 

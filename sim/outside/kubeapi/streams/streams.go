@@ -27,7 +27,7 @@ import (
 )
 
 // Models the subresources log, exec, attach and portforward of pods (pkg/registry/core/pod/rest, v1.36). Leaves out:
-// logs over WebSocket, the option stream of logs, whose feature gate is off.
+// the option stream of logs, whose feature gate is off.
 
 // Stream is one request for a stream.
 type Stream struct {
@@ -67,14 +67,15 @@ func (s *Stream) Serve(subresource string) error {
 // open asks the kubelet for the stream and returns its first message. That is nil if there is nothing to stream.
 func (s *Stream) open(options url.Values) (*kubelet.Opened, error) {
 	s.messages = sim.NewQueue[any](s.Proc.Kernel())
-	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put,
-		func(err error) { s.messages.Put(end{err}) })
+	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
 	first := s.receive()
 	if opened, ok := first.(kubelet.Opened); ok {
 		return &opened, nil
 	}
 	return nil, first.(end).err
 }
+
+func (s *Stream) finish(err error) { s.messages.Put(end{err}) }
 
 func (s *Stream) receive() any {
 	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no deadline
@@ -97,8 +98,9 @@ func (s *Stream) log() error {
 	if err != nil {
 		return err
 	}
-	if s.Call.Header.Get("Upgrade") != "" {
-		return apierrors.NewBadRequest("ksim does not model logs over WebSocket")
+	feed, err := s.Feed()
+	if err != nil {
+		return err
 	}
 	switch opened, err := s.open(options); {
 	case err != nil:
@@ -107,14 +109,24 @@ func (s *Stream) log() error {
 		s.Begin(204, outside.Header{})
 		return nil
 	}
-	s.Begin(200, outside.Header{"Content-Type": {"text/plain"}})
+	write := s.Call.Write
+	if feed == nil {
+		s.Begin(200, outside.Header{"Content-Type": {"text/plain"}})
+	} else {
+		feed.Begin(s.finish)
+		write = func(data []byte) { feed.Send(data, false) }
+		write(nil) // says that the log is open
+	}
 	for {
 		switch message := s.receive().(type) {
 		case kubelet.Output:
-			s.Call.Write(message.Data)
+			write(message.Data)
 		case kubelet.Idle:
 			s.Call.Waits = outside.ForNothing
 		case end:
+			if message.err == nil {
+				feed.Close()
+			}
 			return message.err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 const (
 	finalFrame  = 0x80
 	maskedFrame = 0x80
+	opText      = 0x1
 	opBinary    = 0x2
 	opClose     = 0x8
 	opPing      = 0x9
