@@ -22,7 +22,7 @@ func (c *checker) checkClients() {
 		}
 	}
 	var err error
-	if c.Messages, err = outside.ReadRecording(text); err != nil {
+	if c.Messages, err = outside.ReadRecording(text, outside.PortsOf(c.Spec)); err != nil {
 		c.wrong(&c.Clients, "clients: %v", err)
 	} else if protocols(nil, false) == nil {
 		c.wrong(&c.Clients, "clients: a browser cannot replay real clients; use the command ksim run")

@@ -14,9 +14,11 @@
 package outside
 
 import (
+	"fmt"
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
 )
 
@@ -38,6 +40,30 @@ const (
 	Kubernetes = "kubernetes"
 	Etcd       = "etcd"
 )
+
+// Port is a simulated address that real clients can dial.
+type Port struct {
+	Name    string // of the machine, or of the shared address
+	API     string // Kubernetes or Etcd
+	Address string // lb-1:6443
+}
+
+// PortsOf lists the ports of a cluster. The first is the one that administrators use.
+func PortsOf(c *spec.Cluster) []Port {
+	const etcdPort = 2379
+	ports := []Port{{c.Server(), Kubernetes, c.Endpoint()}}
+	for _, m := range c.Machines() {
+		if address := fmt.Sprintf("%s:%d", m.Name, spec.APIPort); m.Has(spec.RoleControlPlane) && address != c.Endpoint() {
+			ports = append(ports, Port{m.Name, Kubernetes, address})
+		}
+	}
+	for _, m := range c.Machines() {
+		if m.Has(spec.RoleEtcd) {
+			ports = append(ports, Port{m.Name, Etcd, fmt.Sprintf("%s:%d", m.Name, etcdPort)})
+		}
+	}
+	return ports
+}
 
 // CommonName is the name in the certificate of real clients. If etcd has authentication on, it is the user of a client
 // that sends no token.

@@ -2,6 +2,7 @@ package outside
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,9 +49,10 @@ func unprintable(r rune) bool {
 	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
-// ReadRecording reads what Recording has written. An error names the line, counted from 1.
-func ReadRecording(text string) (messages []*Message, err error) {
-	number, last := 0, time.Duration(0)
+// ReadRecording reads what Recording has written for a cluster with these ports. An error names the line, counted from
+// 1.
+func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
+	number, last, seen := 0, time.Duration(0), begun{}
 	for text := range strings.Lines(text) {
 		if number++; strings.TrimSpace(text) == "" {
 			continue
@@ -59,12 +61,65 @@ func ReadRecording(text string) (messages []*Message, err error) {
 		if err == nil && m.At < last {
 			err = fmt.Errorf("at: %s is before the line above (%s)", m.At, last)
 		}
+		if err == nil {
+			err = cmp.Or(seen.add(m), checkPort(m, ports))
+		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 		messages, last = append(messages, m), m.At
 	}
 	return messages, nil
+}
+
+// begun has the messages that have begun connections and calls, by their two numbers. It keeps those that have ended: a
+// real client may send a last message for them.
+type begun map[[2]int]*Message
+
+// add returns an error if a message does not belong to a connection or a call of the lines above.
+func (b begun) add(m *Message) error {
+	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
+	ofCall, begins := m.Does != Connect && m.Does != Close, m.Does == Connect || m.Does == Request
+	switch {
+	case m.Connection < 1:
+		return fmt.Errorf("connection: %d, want a number from 1 on", m.Connection)
+	case ofCall && m.Call < 1:
+		return fmt.Errorf("call: %d, want a number from 1 on", m.Call)
+	case !ofCall && m.Call != 0:
+		return fmt.Errorf("call: a line that does %q has no call", m.Does)
+	case m.Does != Connect && connection == nil:
+		return fmt.Errorf("connection: no line above opens connection %d", m.Connection)
+	case m.Does == Connect && connection != nil:
+		return fmt.Errorf("connection: %d was opened at %s already; each connection needs its own number", m.Connection,
+			connection.At)
+	case m.Does == Request && call != nil:
+		return fmt.Errorf("call: %d was begun at %s already; each call of a connection needs its own number", m.Call, call.At)
+	case begins:
+		b[[2]int{m.Connection, m.Call}] = m
+	case call == nil:
+		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
+	case (m.Does == Send || m.Does == Finish) && !call.Streams:
+		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Does, m.Call)
+	}
+	return nil
+}
+
+// checkPort returns an error if a message dials an address at which the cluster does not offer that API.
+func checkPort(m *Message, ports []Port) error {
+	if m.Does != Connect {
+		return nil
+	}
+	var addresses []string
+	for _, p := range ports {
+		if p.API == m.API {
+			addresses = append(addresses, p.Address)
+		}
+	}
+	if slices.Contains(addresses, m.Address) {
+		return nil
+	}
+	return fmt.Errorf("address: %q, but this cluster offers %s at: %s", m.Address, m.API,
+		cmp.Or(strings.Join(addresses, ", "), "no address"))
 }
 
 func readLine(text string) (*Message, error) {

@@ -13,26 +13,15 @@ import (
 
 // Port is the real port of a simulated address. It is closed while the simulated one refuses connections.
 type Port struct {
-	Name     string // of the machine, or of the shared address
-	API      string // outside.Kubernetes or outside.Etcd
-	Address  string // in the simulation: lb-1:6443
+	outside.Port
 	Real     string // 127.0.0.1:41234
 	listener net.Listener
 }
 
 // portsOf lists the ports of a cluster. The first is the one that administrators use.
-func portsOf(c *spec.Cluster) []*Port {
-	const etcdPort = 2379
-	ports := []*Port{{Name: c.Server(), API: outside.Kubernetes, Address: c.Endpoint()}}
-	for _, m := range c.Machines() {
-		if address := fmt.Sprintf("%s:%d", m.Name, spec.APIPort); m.Has(spec.RoleControlPlane) && address != c.Endpoint() {
-			ports = append(ports, &Port{Name: m.Name, API: outside.Kubernetes, Address: address})
-		}
-	}
-	for _, m := range c.Machines() {
-		if m.Has(spec.RoleEtcd) {
-			ports = append(ports, &Port{Name: m.Name, API: outside.Etcd, Address: fmt.Sprintf("%s:%d", m.Name, etcdPort)})
-		}
+func portsOf(c *spec.Cluster) (ports []*Port) {
+	for _, p := range outside.PortsOf(c) {
+		ports = append(ports, &Port{Port: p})
 	}
 	return ports
 }

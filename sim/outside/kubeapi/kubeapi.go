@@ -197,7 +197,7 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 		return nil, err
 	}
 	resp, ok := answer.(*api.Response)
-	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // the address in a recording was edited
+	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // a balancer leads to another program
 		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
 	}
 	x.warn(resp.Warnings...)
