@@ -48,12 +48,13 @@ type Cluster struct {
 	server     *serve.Server
 	session    *session.Session
 	typed      chan func() (ended bool) // has the command that runs, or is about to
+	stopped    chan struct{}            // is closed when no more time passes
 }
 
 // Start starts a cluster, which ends with the test. If it cannot be started, the test fails at once.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, typed: make(chan func() bool, 1)}
+	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
 	if err := cli.Checked(func() {
 		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
 		in := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
@@ -65,9 +66,8 @@ func Start(t testing.TB, o Options) *Cluster {
 	}
 	c.Kubeconfig, c.Env = c.server.Folder.Kubeconfig, c.server.Folder.ForTests()
 	ctx, stop := context.WithCancel(context.Background())
-	stopped := make(chan struct{})
 	go func() {
-		defer close(stopped)
+		defer close(c.stopped)
 		var running func() bool
 		c.server.Run(ctx, max(cmp.Or(o.Speed, 1), 0), func() {
 			if running == nil && len(c.typed) > 0 {
@@ -77,10 +77,14 @@ func Start(t testing.TB, o Options) *Cluster {
 				running = nil
 			}
 		})
+		if err := c.server.Expired(); err != nil {
+			t.Error(err)
+			c.server.Close() // or clients would wait for their answers for ever
+		}
 	}()
 	t.Cleanup(func() {
 		stop()
-		<-stopped
+		<-c.stopped
 		c.end(o.Save)
 	})
 	return c
@@ -126,8 +130,13 @@ func (c *Cluster) Run(command string) string {
 		}
 		return false
 	}
-	if exit := <-status; exit != 0 {
-		c.t.Errorf("%s: exit status %d\n%s", command, exit, &out)
+	select {
+	case exit := <-status:
+		if exit != 0 {
+			c.t.Errorf("%s: exit status %d\n%s", command, exit, &out)
+		}
+	case <-c.stopped:
+		c.t.Fatalf("%s: the cluster has ended", command)
 	}
 	return out.String()
 }

@@ -75,7 +75,7 @@ type serveOptions struct {
 	Dir string
 }
 
-// Do serves a cluster until Ctrl-C.
+// Do serves a cluster until Ctrl-C or exit.
 func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	f, server := o.listen(s, append(args, "sandbox")[0], o.Dir)
 	defer f.Close()
@@ -84,37 +84,35 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	ended := endings()
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
 
 	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.Describe(f.Scenario.Spec))
 	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
-	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. Ctrl-C ends it.",
+	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
 	screen := &transcript{streams: s, session: f}
 	f.Terminal = &shell.Live{Stdout: screen, Stderr: screen}
-	typed := make(chan string)
+	typed, used := make(chan string), false
 	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.Speed), func() {
-		if pressed() || len(ended) > 0 {
+		switch screen.announce(); {
+		case pressed() || len(ended) > 0, used && f.Over() && !f.Busy(): // a step's exit does not end the cluster
 			stop()
-		}
-		if screen.announce(); !f.Busy() {
+		case !f.Busy():
 			select {
 			case command := <-typed:
 				f.TypeBeside(command)
+				used = true
 			default:
 			}
 		}
 	})
 	screen.closed = true
 	o.save(s, f)
-}
-
-// endings has the signals other than Ctrl-C that ask ksim to end. They no longer end it by themselves.
-func endings() <-chan os.Signal {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
-	return signals
+	if err := server.Expired(); err != nil {
+		cli.Exit(cli.ExitFailed, "%v", err)
+	}
 }
 
 // transcript shows each step and typed command of a session, and below it what the command prints.
@@ -184,7 +182,9 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	command.Env = append(os.Environ(), server.Folder.ForTests()...)
 	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
 	defer release()
-	ended := endings()
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	witness := newWitness()
 	err := command.Start()
 	cli.Refuse(err != nil, "%v", err)
 	ctx, stop := context.WithCancel(context.Background())
@@ -192,15 +192,17 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		err = command.Wait()
 		stop()
 	}()
-	go func() {
-		for sent := range ended {
-			_ = command.Process.Signal(sent) // it may have ended already
-		}
-	}()
+	go witness.forward(ctx, signals, command.Process)
 	server.Run(ctx, float64(o.Speed), nil)
-	<-ctx.Done()
 	server.Deliver()
+	if expired := server.Expired(); expired != nil {
+		s.Note("warning: %v", expired)
+		server.Close() // or the command would wait for its answers for ever
+	}
+	<-ctx.Done()
 	o.save(s, f)
+	signal.Stop(signals)
+	release() // from here on, a signal ends ksim
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
 		cli.Exit(statusOf(failed), "")
@@ -214,6 +216,40 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
 	cli.Verdict(result.Verdict != scenarios.Fail)
+}
+
+// witness is an idle process in ksim's process group. A signal for the whole group, such as Ctrl-C, ends it. So ksim
+// can tell whether the command has got that signal, too: many programs skip their cleanup at a second one.
+// The channel is closed when the process has ended. If it cannot be started, ksim passes on every signal.
+type witness chan struct{}
+
+func newWitness() witness {
+	idle, w := exec.Command("cat"), make(witness)
+	if _, err := idle.StdinPipe(); err == nil && idle.Start() == nil { // the pipe is closed when ksim ends
+		go func() {
+			_ = idle.Wait() // a signal has ended it, or the end of its input
+			close(w)
+		}()
+	}
+	return w
+}
+
+// forward passes on the signals that only ksim has got, until the context ends.
+func (w witness) forward(ctx context.Context, signals <-chan os.Signal, to *os.Process) {
+	const dying = 300 * time.Millisecond // chosen: long enough on a busy computer
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case sent := <-signals:
+			select {
+			case <-w:
+				w = newWitness()
+			case <-time.After(dying):
+				_ = to.Signal(sent) // it may have ended already
+			}
+		}
+	}
 }
 
 // statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's

@@ -145,6 +145,10 @@ func (r *Request) moments(words []string) (loaded []Input, err error) {
 // parse makes the scenario of what was read.
 func (in *Input) parse(set []string) {
 	params := paramsOf(slices.Concat(in.Moment.Set, set))
+	if from := in.read[0]; from.Open == nil && from.Name == "sandbox" &&
+		slices.Contains(params, scenarios.Param{Name: "install", Value: "systemd"}) { // only kubeadm installs add-ons
+		params = slices.Insert(params, 0, scenarios.Param{Name: "addons", Value: "false"})
+	}
 	if in.objects {
 		in.Scenario = Got(scenarios.FromObjects(in.read, SideBySide, params...))
 	} else {
@@ -175,7 +179,7 @@ func Warn(w io.Writer, warnings []source.Problem) {
 	}
 }
 
-// WarnOfLeftOut warns of the parts of an etcd snapshot that the copy of its cluster lacks.
+// WarnOfLeftOut warns of the objects that the copy of a real cluster lacks.
 func (s *Streams) WarnOfLeftOut(scenario *scenarios.Scenario) {
 	if scenario.Dump != nil {
 		for _, note := range scenario.Dump.LeftOut {

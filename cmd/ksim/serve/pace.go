@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"ksim/scenarios"
@@ -29,7 +30,7 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 		c.speed, c.last, c.owed = speed, time.Now(), 0
 	}
 	defer func() { c.left = s.session.Now() }()
-	for ctx.Err() == nil && s.session.Now() < scenarios.MaxLength {
+	for ctx.Err() == nil && s.Expired() == nil {
 		s.Deliver()
 		var rest time.Duration
 		if speed > 0 {
@@ -50,6 +51,15 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 			}
 		}
 	}
+}
+
+// Expired returns an error if Run lets no more time pass, because the run has reached its greatest length.
+func (s *Server) Expired() error {
+	if s.session.Now() < scenarios.MaxLength {
+		return nil
+	}
+	return fmt.Errorf("the cluster has ended: it has run for %g days of its own time, which is the limit",
+		scenarios.MaxLength.Hours()/24)
 }
 
 // clock ties virtual time to real time.

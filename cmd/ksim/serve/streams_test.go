@@ -75,7 +75,8 @@ func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
 func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
 	c := dial(t, streamsCluster(t).Kubeconfig, "ksim")
 	open := func(path string, protocols ...string) (socket *websocket.Conn, next func() string) {
-		config, err := websocket.NewConfig(strings.Replace(c.url, "https", "wss", 1)+"/api/v1/namespaces/default/"+path, c.url)
+		url := strings.Replace(c.url, "https", "wss", 1) + "/api/v1/namespaces/default/" + path
+		config, err := websocket.NewConfig(url, c.url)
 		require.NoError(t, err)
 		config.TlsConfig, config.Protocol = c.transport.TLSClientConfig, protocols
 		socket, err = websocket.DialConfig(config)
@@ -96,7 +97,8 @@ func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
 	assert.Equal(t, []string{"", "tick 1", "EOF"}, []string{next(), next(), next()})
 
 	socket, next := open("pods/web/portforward?ports=80,81", "v4.channel.k8s.io")
-	assert.Equal(t, []string{"\x00P\x00", "\x01P\x00", "\x02Q\x00", "\x03Q\x00"}, []string{next(), next(), next(), next()})
+	assert.Equal(t, []string{"\x00P\x00", "\x01P\x00", "\x02Q\x00", "\x03Q\x00"},
+		[]string{next(), next(), next(), next()})
 	assert.Regexp(t, "^\x03error forwarding port 81 .*refused", next())
 	require.NoError(t, websocket.Message.Send(socket, []byte("\x00GET / HTTP/1.0\r\n\r\n")))
 	assert.Regexp(t, "(?s)^\x00HTTP/1.1 200 OK.*nginx", next())

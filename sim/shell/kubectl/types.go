@@ -130,7 +130,7 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 }
 
 // inVersion returns the built-in resource of a word that names a version or another group, such as hpa.v1.autoscaling
-// or events.events.k8s.io; nil: it is no such word. From then on, kubectl reads and patches the resource in that version.
+// or events.events.k8s.io; nil: it is no such word. From then on, kubectl uses that version of the resource.
 func (k *kubectl) inVersion(plain, group string) *api.Resource {
 	res := k.release().ResourceFor(plain)
 	if res == nil || group == "" {
