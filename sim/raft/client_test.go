@@ -282,3 +282,18 @@ func TestSilentMembersAreGivenUpByTheKernelAndHangingOnesByAPing(t *testing.T) {
 		assert.InDelta(t, c.least.Seconds(), longest.Seconds(), 1.3, name)
 	}
 }
+
+// Pings on a sound connection are left out. When the member hangs, they must go on as if they had been sent all along.
+func TestPingsKeepTheirRhythmThroughALongSilence(t *testing.T) {
+	g := newGroup(t, 31, 1)
+	g.run(5 * time.Second)
+	client := g.client("m1")
+	g.run(7 * time.Second)
+	client.Watch(&WatchRequest{Key: []byte("a")}, func(*WatchResponse) {}) // its answer is the last thing received
+	g.run(4*30*time.Second + 12*time.Second)
+	g.members[0].Signal(hardware.SIGSTOP)
+	g.run(27 * time.Second) // the fifth ping goes out after 18 s, and is given up 10 s later
+	assert.True(t, client.Connected())
+	g.run(2 * time.Second)
+	assert.False(t, client.Connected())
+}
