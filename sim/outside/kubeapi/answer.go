@@ -74,6 +74,10 @@ var statusKind = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 // fail answers with the Status of an error.
 func (x *exchange) fail(why error) error {
 	status := statusOf(why)
+	if said := apierrors.APIStatus(nil); !errors.As(why, &said) { // during discovery, client-go shows only plain text
+		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
+		return nil
+	}
 	body, err := x.encode(status)
 	if err != nil {
 		return err
