@@ -20,6 +20,7 @@ import (
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"
 	"ksim/scenarios"
+	"ksim/scenarios/drill"
 	"ksim/sim/shell"
 )
 
@@ -91,6 +92,10 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
 	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
+	if drill.Is(f.Scenario) {
+		s.Note("%s is a drill, but here only its steps happen. ksim drill has its task, its hints and its grade.",
+			f.Scenario.Name)
+	}
 	screen := &transcript{streams: s, session: f}
 	f.Terminal = &shell.Live{Stdout: screen, Stderr: screen}
 	typed, used := make(chan string), false

@@ -43,7 +43,7 @@ const (
 
 // Port is a simulated address that real clients can dial.
 type Port struct {
-	Name    string // of the machine, or of the shared address
+	Machine string // "": the address is that of a load balancer
 	API     string // Kubernetes or Etcd
 	Address string // lb-1:6443
 }
@@ -51,9 +51,13 @@ type Port struct {
 // PortsOf lists the ports of a cluster. The first is the one that administrators use.
 func PortsOf(c *spec.Cluster) []Port {
 	const etcdPort = 2379
-	ports := []Port{{c.Server(), Kubernetes, c.Endpoint()}}
+	ports := []Port{{"", Kubernetes, c.Endpoint()}}
 	for _, m := range c.Machines() {
-		if address := fmt.Sprintf("%s:%d", m.Name, spec.APIPort); m.Has(spec.RoleControlPlane) && address != c.Endpoint() {
+		switch address := fmt.Sprintf("%s:%d", m.Name, spec.APIPort); {
+		case !m.Has(spec.RoleControlPlane):
+		case address == c.Endpoint():
+			ports[0].Machine = m.Name
+		default:
 			ports = append(ports, Port{m.Name, Kubernetes, address})
 		}
 	}

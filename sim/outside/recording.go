@@ -93,7 +93,7 @@ func (b begun) add(m *Message) error {
 		return fmt.Errorf("connection: %d was opened at %s already; each connection needs its own number", m.Connection,
 			connection.At)
 	case m.Does == Request && call != nil:
-		return fmt.Errorf("call: %d was begun at %s already; each call of a connection needs its own number", m.Call, call.At)
+		return fmt.Errorf("call: %d was begun at %s already; each call needs its own number", m.Call, call.At)
 	case begins:
 		b[[2]int{m.Connection, m.Call}] = m
 	case call == nil:

@@ -160,18 +160,20 @@ func (f *Folder) remove() {
 	}
 }
 
-// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, the others as their machines.
+// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, and each that belongs to an API
+// server is named as its machine.
 func kubeconfig(ports []*Port, k *keys) []byte {
 	type object = map[string]any
 	var clusters, contexts []object
-	for i, p := range ports {
-		if name := p.Name; p.API == outside.Kubernetes {
-			if i == 0 {
-				name = "ksim"
-			}
-			clusters = append(clusters,
-				object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.authority}})
-			contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": user}})
+	add := func(name string, p *Port) {
+		clusters = append(clusters,
+			object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.authority}})
+		contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": user}})
+	}
+	add("ksim", ports[0])
+	for _, p := range ports {
+		if p.API == outside.Kubernetes && p.Machine != "" {
+			add(p.Machine, p)
 		}
 	}
 	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // it is plain data
