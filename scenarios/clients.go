@@ -22,10 +22,8 @@ func (c *checker) checkClients() {
 		}
 	}
 	var err error
-	if c.Messages, err = outside.ReadRecording(text, outside.PortsOf(c.Spec)); err != nil {
+	if c.Messages, err = readRecording(text, c.Spec); err != nil {
 		c.wrong(&c.Clients, "clients: %v", err)
-	} else if protocols(nil, false) == nil {
-		c.wrong(&c.Clients, "clients: a browser cannot replay real clients; use the command ksim run")
 	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
 		c.wrong(&c.Clients, "clients: the last line, at %s, is after the end (%s)", Duration(c.Messages[n-1].At),
 			Duration(c.end))

@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/outside"
 	"ksim/sim/outside/etcdapi"
 	"ksim/sim/outside/kubeapi"
@@ -13,4 +14,8 @@ import (
 func protocols(release *api.Release, apiServers bool) map[string]outside.Protocol {
 	return map[string]outside.Protocol{outside.Kubernetes: kubeapi.Protocol,
 		outside.Etcd: etcdapi.Protocol(release, apiServers)}
+}
+
+func readRecording(text string, of *spec.Cluster) ([]*outside.Message, error) {
+	return outside.ReadRecording(text, outside.PortsOf(of))
 }

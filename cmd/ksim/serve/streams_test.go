@@ -73,7 +73,7 @@ func streamsCluster(t *testing.T, kubectl string) *simtest.Cluster {
 
 // The clients for Python and JavaScript use WebSockets without SPDY inside.
 func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
-	c := dial(t, streamsCluster(t).Kubeconfig, "ksim")
+	c := dial(t, streamsCluster(t, "").Kubeconfig, "ksim")
 	open := func(path string, protocols ...string) (socket *websocket.Conn, next func() string) {
 		url := strings.Replace(c.url, "https", "wss", 1) + "/api/v1/namespaces/default/" + path
 		config, err := websocket.NewConfig(url, c.url)

@@ -26,6 +26,9 @@ steps:
         service: {name: gone, namespace: default}}
       EOF
   - {after: 1s, run: kubectl api-versions, output: 'example.com/v1\nexample.com/v1beta1\n'}
-  - {after: 1s, run: kubectl api-resources --api-group example.com, output: 'KIND\nwidgets +example.com/v1 +true +Widget\n?$'}
+  - after: 1s
+    run: kubectl api-resources --api-group example.com 2>&1
+    exit: 1 # as the real kubectl, if any APIService does not answer
+    output: 'KIND\nwidgets +example.com/v1 +true +Widget\nerror: unable to retrieve the complete list .* gone.example.com/v1'
   - {after: 1s, run: kubectl get --raw /apis/gone.example.com/v1 2>&1 || true, output: ServiceUnavailable}
   - {after: 1s, run: kubectl get --raw /apis/example.com/v1, output: '"storageVersionHash":"gIwvi5rymmg="'}
