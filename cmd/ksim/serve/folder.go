@@ -160,8 +160,8 @@ func (f *Folder) remove() {
 	}
 }
 
-// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, and each that belongs to an API
-// server is named as its machine.
+// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, and each that belongs to an
+// API server is named as its machine.
 func kubeconfig(ports []*Port, k *keys) []byte {
 	type object = map[string]any
 	var clusters, contexts []object

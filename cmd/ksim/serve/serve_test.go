@@ -41,9 +41,7 @@ func TestAPortRefusesResetsAndAnswersAsTheSimulatedOne(t *testing.T) {
 
 // kubectl shows the body of a failed discovery only if it is plain text. Without a balancer, cp-1 has a context, too.
 func TestAnExpiredServerCertificateIsExplainedInPlainText(t *testing.T) {
-	c := simtest.Start(t, simtest.Options{Set: []string{"controlPlanes=1", "workers=0", "addons=false"},
-		Speed: simtest.OnDemand})
-	c.Run("fault skew-clock admin 9000h")
+	c := simtest.Start(t, simtest.Options{Scenario: "expired-certificates@6m", Speed: simtest.OnDemand})
 	_, err := dial(t, c.Kubeconfig, "cp-1").do(t.Context(), "GET", "/api", "")
 	assert.Regexp(t, `^502 Bad Gateway: [^{]*certificate has expired`, err)
 }
