@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -43,7 +42,7 @@ var (
 	spanCut  = regexp.MustCompile(`,? and |, `)
 	spanUnit = regexp.MustCompile(`([0-9.]+(?:h|m|s))([0-9])`)
 
-	anySpan = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)\b` + spanForm + `\b`) })
+	anySpan = regexp.MustCompile(`(?i)\b` + spanForm + `\b`)
 	atOnce  = regexp.MustCompile(`(?i)\b(?:at once|immediately)\b`)
 	never   = regexp.MustCompile(`(?i)\bnever\b`)
 	soon    = regexp.MustCompile(`(?i)\b(?:(?:a few|within|some) seconds)\b`)
@@ -68,7 +67,7 @@ var (
 
 // find returns the first length of time in a text that stands so, and the words with it.
 func (a *around) find(text string) (span, words string) {
-	for _, at := range anySpan().FindAllStringIndex(text, -1) {
+	for _, at := range anySpan.FindAllStringIndex(text, -1) {
 		before, behind := a.before.FindStringIndex(text[:at[0]]), a.behind.FindStringIndex(text[at[1]:])
 		if before != nil && behind != nil {
 			return text[at[0]:at[1]], text[before[0] : at[1]+behind[1]]
@@ -117,7 +116,7 @@ func momentIn(text string) (Moment, bool) {
 // TimeIn returns the first length of time that a text names: "after about 6 minutes", "at once" (0), "never" (longer
 // than any run). known is false if it names none, as "when the node is back".
 func TimeIn(text string) (length time.Duration, known bool) {
-	if found := anySpan().FindString(text); found != "" {
+	if found := anySpan.FindString(text); found != "" {
 		return readSpan(found)
 	}
 	if never.MatchString(text) {
