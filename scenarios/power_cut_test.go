@@ -10,6 +10,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/hardware"
+	"ksim/sim/thorough"
 )
 
 var cutAll = flag.Bool("cut", false, "cut the power after every built-in scenario, not only after some")
@@ -42,6 +43,7 @@ var procedures = []string{"only-master", "expired-certificates", "second-master"
 // What an administrator has done a minute ago is still there when all machines lose power at once: certificates,
 // manifests, configuration, packages. And the control plane comes back.
 func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
+	thorough.Skip(t)
 	names := procedures
 	if *cutAll {
 		names = Builtins()

@@ -101,6 +101,7 @@ func TestWhatIsOddInAFileIsTold(t *testing.T) {
 
 // Nobody passes by luck: of several plays with other chance after done, the lowest score counts.
 func TestTheLowestScoreCounts(t *testing.T) {
+	thorough.Skip(t)
 	const lucky = `ksim: 1
 name: lucky
 cluster: {topology: single, workers: 1}

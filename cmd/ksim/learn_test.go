@@ -14,6 +14,7 @@ import (
 	"ksim/cmd/ksim/cli"
 	"ksim/cmd/ksim/cockpit"
 	"ksim/scenarios"
+	"ksim/sim/thorough"
 )
 
 // learner goes through a course on a small screen.
@@ -53,6 +54,7 @@ func (l *learner) press(keys ...string) string {
 // A lesson asks before it shows. Meanwhile one can look around, and the screen does not give the answer away. Then
 // comes the verdict, which is seen on 24 lines, and at the end the next lesson on the same screen.
 func TestALessonAsksBeforeItShows(t *testing.T) {
+	thorough.Skip(t)
 	l := newLearner(t, "node-failure")
 	assert.Contains(t, text(l.screen), "worker-1 loses power now. When is its pod of web replaced?")
 	shown := l.press("esc")
@@ -92,6 +94,7 @@ func TestALessonAsksBeforeItShows(t *testing.T) {
 
 // The lessons of a chapter lead to its drill. A command of one's own ends the questions until one goes on.
 func TestAChapterEndsWithADrill(t *testing.T) {
+	thorough.Skip(t)
 	l := newLearner(t, "crash-or-delete")
 	l.press("1", "enter")
 	assert.Contains(t, l.press("esc", "$", "kubectl cordon worker-1", "enter"), "worker-1 is cordoned")

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/cmd/ksim/cli"
+	"ksim/sim/thorough"
 )
 
 // pageOf runs ksim, and returns the page that it wrote.
@@ -101,6 +102,7 @@ func browsed(t *testing.T, file string, seen any) {
 
 // TestPageInABrowser moves the control of a page.
 func TestPageInABrowser(t *testing.T) {
+	thorough.Skip(t)
 	const listening = `<script>const trouble = []
 for (const name of ['error', 'securitypolicyviolation'])
   addEventListener(name, e => trouble.push(e.message ?? e.blockedURI))

@@ -11,6 +11,7 @@ import (
 
 	"ksim/cmd/ksim/session"
 	"ksim/scenarios"
+	"ksim/sim/thorough"
 )
 
 var longer = flag.Bool("longer", false, "play all scenarios, drills and sequences of commands, not only a few")
@@ -20,6 +21,7 @@ func never() bool { return false }
 // Whoever only watches a scenario in the cockpit sees the run of `ksim run`: each screen on the way has its time, its
 // sentence and its keys, and the digest at the end is the same.
 func TestEachScenarioCanBeWatchedToItsEnd(t *testing.T) {
+	thorough.Skip(t)
 	quick := []string{"quorum-loss", "expired-certificates", "even-split", "two-balancers"}
 	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *scenarios.Result) {
 		end := time.Duration(result.Duration)

@@ -13,11 +13,13 @@ import (
 	"ksim/cmd/ksim/session"
 	"ksim/scenarios"
 	"ksim/scenarios/drill"
+	"ksim/sim/thorough"
 )
 
 // Whatever is pressed and typed, at whatever size of the screen: the cockpit does not fail, and what it saves replays
 // to the same digest. A failure names its seed, and how to run with it again.
 func TestWhateverIsPressedCanBeSaved(t *testing.T) {
+	thorough.Skip(t)
 	if flag.Lookup("rapid.checks").Value.String() == "100" { // nobody has said how often
 		require.NoError(t, flag.Set("rapid.checks", "4"))
 		require.NoError(t, flag.Set("rapid.seed", "1")) // the same keys each time; -rapid.checks=300 tries others

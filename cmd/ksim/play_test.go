@@ -182,6 +182,7 @@ func (h *hurried) Show() {
 }
 
 func TestWhatMendsItIsSaidWithoutAnotherKey(t *testing.T) {
+	thorough.Skip(t)
 	h := &hurried{SimulationScreen: tcell.NewSimulationScreen("UTF-8"), Session: flightOf(t)}
 	defer time.AfterFunc(time.Minute, func() { h.InjectKeyBytes([]byte("qq")) }).Stop()
 	require.NoError(t, cockpit.Fly(h.Session, h, &cockpit.Reader{}))

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/scenarios"
+	"ksim/sim/thorough"
 )
 
 var measured = flag.String("scenarios", "", "with -run FalseAlarms: the built-in scenarios to measure, with commas")
@@ -101,6 +102,7 @@ func TestFalseAlarms(t *testing.T) {
 // TestARunFitsTheTimelineUnlessASettingDiffers: the timeline of a few seeds accepts runs with other seeds, and refuses
 // those of a cluster with other settings, which it names.
 func TestARunFitsTheTimelineUnlessASettingDiffers(t *testing.T) {
+	thorough.Skip(t)
 	const text = `
 ksim: 1
 name: small

@@ -16,6 +16,7 @@ import (
 
 	"ksim/scenarios"
 	"ksim/scenarios/availability"
+	"ksim/sim/thorough"
 )
 
 // These tests make many small clusters: collecting their memory less often takes a fifth less time.
@@ -228,6 +229,7 @@ func TestTheOrderOfTopologiesChangesNothing(t *testing.T) {
 
 // The interval of 20 seeds holds the mean of all that were recorded in 90 to 99 of 100 cases.
 func TestIntervalsHoldTheTrueMean(t *testing.T) {
+	thorough.Skip(t)
 	b, rates, dice := pool(t), usualRates(t), rand.New(rand.NewPCG(3, 3))
 	for _, p := range []Promise{Write, Read, Repair, Schedule, App} {
 		whole, held := studyOfFile(t, "testdata/same/plan-a.yaml"), 0

@@ -15,6 +15,7 @@ import (
 	"ksim/sim/internal/samples"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"ksim/sim/thorough"
 )
 
 // Timelines of the control plane's programs: two controller managers (the recording's shared one API server), a
@@ -91,6 +92,7 @@ var recorded = map[string]samples.Sample{
 }
 
 func TestTimelineManagerHandOver(t *testing.T) {
+	thorough.Skip(t)
 	timeline(t, "06", twoManagers, func(r *rig, f *figures) {
 		r.fault()
 		random := r.kernel.Rand("when the managers are ended")

@@ -57,6 +57,7 @@ func TestSeqEndsWhenNobodyReads(t *testing.T) {
 }
 
 func TestADiskHasASize(t *testing.T) {
+	thorough.Skip(t)
 	l := newLab()
 	session := NewSession(l, "admin")
 	got := l.typed(t, session, "seq 1000000 > g; while sleep 1 && cat g >> h; do :; done; echo x > y; rm h; echo x > y; cat y")

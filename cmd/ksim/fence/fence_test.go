@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ksim/sim/thorough"
 )
 
 // TestMain is what a child does: one thing that its first argument names.
@@ -47,6 +49,7 @@ func nest(n int) int {
 }
 
 func TestAChildThatUsesTooMuchIsEnded(t *testing.T) {
+	thorough.Skip(t)
 	for what, want := range map[string]string{"works": "", "grows": "200 MiB of memory", "leaps": "200 MiB of memory",
 		"spins": "1s of processor time", "nests": "it needs"} {
 		limits := Limits{Memory: 200 << 20}

@@ -16,6 +16,7 @@ import (
 	"ksim/cmd/ksim/cockpit"
 	"ksim/cmd/ksim/session"
 	"ksim/scenarios"
+	"ksim/sim/thorough"
 )
 
 // These tests make many small clusters: collecting their memory less often takes a fifth less time.
@@ -53,6 +54,7 @@ func TestTheScreenIsTrue(t *testing.T) {
 //
 // All of them:  go test ./cmd/ksim/judge -run Library -scenarios all -timeout 2h
 func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
+	thorough.Skip(t)
 	names := strings.Split(*named, ",")
 	if *named == "all" {
 		names = scenarios.Builtins()
