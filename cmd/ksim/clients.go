@@ -105,6 +105,7 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 		case pressed() || len(ended) > 0, used && f.Over() && !f.Busy(): // a step's exit does not end the cluster
 			stop()
 		case !f.Busy():
+			used = false
 			select {
 			case command := <-typed:
 				f.TypeBeside(command)
@@ -188,8 +189,10 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
 	defer release()
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	witness := newWitness()
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
+	if !s.InTerm { // a terminal sends Ctrl-C to the command, too, and many programs skip their cleanup at a second one
+		signal.Notify(signals, os.Interrupt)
+	}
 	err := command.Start()
 	cli.Refuse(err != nil, "%v", err)
 	ctx, stop := context.WithCancel(context.Background())
@@ -197,7 +200,11 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		err = command.Wait()
 		stop()
 	}()
-	go witness.forward(ctx, signals, command.Process)
+	go func() {
+		for sent := range signals {
+			_ = command.Process.Signal(sent) // it may have ended already
+		}
+	}()
 	server.Run(ctx, float64(o.Speed), nil)
 	server.Deliver()
 	if expired := server.Expired(); expired != nil {
@@ -221,40 +228,6 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
 	cli.Verdict(result.Verdict != scenarios.Fail)
-}
-
-// witness is an idle process in ksim's process group. A signal for the whole group, such as Ctrl-C, ends it. So ksim
-// can tell whether the command has got that signal, too: many programs skip their cleanup at a second one.
-// The channel is closed when the process has ended. If it cannot be started, ksim passes on every signal.
-type witness chan struct{}
-
-func newWitness() witness {
-	idle, w := exec.Command("cat"), make(witness)
-	if _, err := idle.StdinPipe(); err == nil && idle.Start() == nil { // the pipe is closed when ksim ends
-		go func() {
-			_ = idle.Wait() // a signal has ended it, or the end of its input
-			close(w)
-		}()
-	}
-	return w
-}
-
-// forward passes on the signals that only ksim has got, until the context ends.
-func (w witness) forward(ctx context.Context, signals <-chan os.Signal, to *os.Process) {
-	const dying = 300 * time.Millisecond // chosen: long enough on a busy computer
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case sent := <-signals:
-			select {
-			case <-w:
-				w = newWitness()
-			case <-time.After(dying):
-				_ = to.Signal(sent) // it may have ended already
-			}
-		}
-	}
 }
 
 // statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's
