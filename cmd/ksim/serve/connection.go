@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ksim/sim/hardware"
+	"ksim/cmd/ksim/session"
 	"ksim/sim/outside"
 )
 
@@ -19,7 +20,10 @@ type connection struct {
 	net.Conn
 	server *Server
 	number int
-	lost   bool // the simulation does not know it any more; only the goroutine of the session uses this
+
+	// Only the goroutine of the session uses these.
+	run  *session.Run // in which it was opened
+	lost bool         // the simulation does not know it any more
 
 	lock     sync.Mutex
 	changed  *sync.Cond // held or closed has

@@ -133,7 +133,10 @@ func (s *Server) adopt() {
 func (s *Server) send(c *connection, m *outside.Message) {
 	m.Connection = c.number
 	s.Do(func() {
-		if !c.lost {
+		if m.Does == outside.Connect {
+			c.run = s.run
+		}
+		if !c.lost && c.run == s.run { // resetAll misses a connection that its client has just closed
 			s.session.Receive(m)
 		}
 	})
