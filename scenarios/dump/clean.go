@@ -55,6 +55,9 @@ func (d *Dump) damaged(obj api.Object) bool {
 		return false
 	}
 	for _, e := range api.ValidateStored(resource, obj) {
+		if strings.HasSuffix(e.Detail, "not auto-generated") { // a Job's UID is made up if the dump lacks it
+			continue
+		}
 		if e.Type == field.ErrorTypeRequired || strings.Contains(e.Field+e.Detail, "selector") ||
 			e.Detail == validation.IsNegativeErrorMsg || strings.HasPrefix(e.Field, "spec.metrics") {
 			d.LeftOut = append(d.LeftOut, fmt.Sprintf("%q is left out, because API servers would refuse it: %v",

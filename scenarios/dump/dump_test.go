@@ -229,3 +229,12 @@ func TestAWorkloadThatItsControllerCannotWorkWithIsLeftOut(t *testing.T) {
 	assert.Equal(t, []string{`"replicationcontroller/shop/bare" is left out, because API servers would refuse it: ` +
 		"spec.template: Required value"}, d.LeftOut)
 }
+
+func TestAJobWithoutItsUIDIsKept(t *testing.T) {
+	d := read(t, nodesAndPods, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
+  spec: {selector: {matchLabels: {batch.kubernetes.io/controller-uid: u1}}, template: {
+    metadata: {labels: {batch.kubernetes.io/controller-uid: u1, controller-uid: u1,
+      batch.kubernetes.io/job-name: once, job-name: once}},
+    spec: {restartPolicy: Never, containers: [{name: a, image: busybox}]}}}}`)
+	assert.Empty(t, d.LeftOut)
+}
