@@ -163,7 +163,7 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 }
 
 // Codec decodes stored values once for everybody: the API servers of a simulation share it, and share the objects that
-// it returns. It holds no state of the cluster: every answer is the one that the bytes give, whoever asked before.
+// it returns. It holds no state of the cluster: apart from defaults, every answer is the one that the bytes give.
 //
 // A real API server fills in defaults whenever it reads. What simulated servers write has them already, so the codec
 // skips that work until Admit has seen a value without them.
@@ -212,7 +212,7 @@ type Stored struct {
 }
 
 // DecodeAfter is Decode for a caller that knows an earlier version of the object. The new version shares the fields
-// that have not changed with it. The result depends on value alone.
+// that have not changed with it. The result does not depend on before.
 func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
 	if obj := c.Known(value, modRevision); obj != nil {
 		return obj, nil

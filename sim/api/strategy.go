@@ -28,7 +28,7 @@ type CreateOptions struct {
 	Now       metav1.Time        // the server's clock
 	Minor     int                // of the server's release; 0: the newest
 	Stream    *sim.Stream        // draws the UID and the suffix of a generated name
-	Taken     map[types.UID]bool // are not drawn
+	Taken     map[types.UID]bool // UIDs that new objects must not get
 }
 
 // BeforeCreate makes a decoded, defaulted object ready to be stored and checks it (apiserver

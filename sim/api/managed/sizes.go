@@ -97,7 +97,7 @@ type ownedField struct {
 	key      string     // of the items of a list that are owned one by one
 	required bool       // it is there even if it is empty
 	set      bool       // a list whose values are owned one by one
-	of       *ownedType // the struct that it is, points to or lists; nil: none has been met
+	of       *ownedType // the field's struct type, cached on first use
 }
 
 // unowned fields of metadata belong to nobody (fieldmanager/stripmeta.go).

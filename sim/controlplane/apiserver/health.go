@@ -115,7 +115,7 @@ func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 	case path == "/version":
 		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.version(), Release: s.release})
 	case path == "/metrics" && r.Outside:
-		call.Reply(s.figures())
+		call.Reply(s.metrics())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
 		s.scope.Begin("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
 	default:

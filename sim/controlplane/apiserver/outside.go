@@ -57,8 +57,8 @@ func (q *request) watchList(p *sim.Proc) {
 	q.watch(q.call)
 }
 
-// figures returns what /metrics is made from: the server's version, and how many objects it knows.
-func (s *Server) figures() *api.Response {
+// metrics returns what /metrics is made from: the server's version, and how many objects it knows.
+func (s *Server) metrics() *api.Response {
 	stored := map[string]int{}
 	for _, c := range s.caches {
 		if c.listed != 0 {

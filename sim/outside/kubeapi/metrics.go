@@ -28,7 +28,7 @@ func (x *exchange) serveMetrics() error {
 		return err
 	}
 	var v version.Info
-	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // the address in a recording was edited
+	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a balancer leads to another program
 		return route.NotFound()
 	}
 	var text bytes.Buffer

@@ -88,7 +88,7 @@ func (s *Stream) readUntil(conn *socket, read func() error, ended func(error)) {
 	})
 }
 
-// Feed is a WebSocket on which only the server has something to say: a log, or a watch.
+// Feed is a WebSocket on which only the server sends messages: a log, or a watch.
 type Feed struct {
 	stream    *Stream
 	handshake *handshake
