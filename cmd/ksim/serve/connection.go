@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ksim/sim/hardware"
 	"ksim/cmd/ksim/session"
+	"ksim/sim/hardware"
 	"ksim/sim/outside"
 )
 
