@@ -73,16 +73,19 @@ func (s *Server) keepPeerLease(p *sim.Proc) {
 
 // refresh puts a key anew, with a lease of its own. Its value is an Endpoints object with the server's address.
 func (s *Server) refresh(p *sim.Proc, key string) error {
-	value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
-		Addresses: []corev1.EndpointAddress{{IP: s.options.advertiseAddress}}}}})
-	sim.Assert(err == nil, "Endpoints cannot be encoded: %v", err)
+	if s.advertised == nil {
+		value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
+			Addresses: []corev1.EndpointAddress{{IP: s.options.advertiseAddress}}}}})
+		sim.Assert(err == nil, "Endpoints cannot be encoded: %v", err)
+		s.advertised = value
+	}
 	within := s.options.requestTimeout
 	lease, err := s.etcd.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(endpointTTL / time.Second)}, within)
 	if err != nil {
 		return err
 	}
 	_, err = s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{Put: &raft.PutRequest{
-		Key: []byte(key), Value: value, Lease: lease.ID}}}}, within)
+		Key: []byte(key), Value: s.advertised, Lease: lease.ID}}}}, within)
 	return err
 }
 

@@ -43,6 +43,7 @@ type Server struct {
 	certificate, ca hardware.Certificate // its own, and that of its clients' authority
 	refused         bool                 // by clients, because its certificate has expired
 	view            *View
+	advertised      []byte // the value of the keys that refresh puts
 
 	http     *hardware.Server
 	serving  bool
