@@ -60,9 +60,9 @@ func SafeEncodeString(text string) string {
 // NewUID draws a random (version 4) UUID.
 func NewUID(s *sim.Stream) types.UID { return types.UID(NewUUID(s)) }
 
-// Origin is what the API servers of a simulation must know of the cluster that it is a copy of.
+// Origin describes the cluster that a simulation was copied from.
 type Origin struct {
-	// UIDs are those of its objects. If ksim has made them, the same seed would draw them again.
+	// UIDs lists the UIDs of its objects. New objects must avoid them: if ksim made them, the same seed repeats them.
 	UIDs map[types.UID]bool
 }
 

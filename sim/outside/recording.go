@@ -72,8 +72,8 @@ func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	return messages, nil
 }
 
-// begun has the messages that have begun connections and calls, by their two numbers. It keeps those that have ended: a
-// real client may send a last message for them.
+// begun maps the numbers of a connection and a call to the message that began it. Entries stay after their end, because
+// a real client may still send a last message.
 type begun map[[2]int]*Message
 
 // add returns an error if a message does not belong to a connection or a call of the lines above.

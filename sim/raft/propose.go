@@ -21,7 +21,7 @@ type proposals struct {
 	noLeader []*proposal // not given to raft yet: node.Propose blocks while there is no leader
 	timer    sim.Timer
 	lastID   uint64
-	scratch  []byte // in which entries are encoded
+	scratch  []byte // a buffer for encoding entries
 }
 
 type proposal struct {

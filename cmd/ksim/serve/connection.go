@@ -22,7 +22,7 @@ type connection struct {
 	number int
 
 	// Only the goroutine of the session uses these.
-	run  *session.Run // in which it was opened
+	run  *session.Run // the run in which the connection was opened
 	lost bool         // the simulation does not know it any more
 
 	lock     sync.Mutex
@@ -31,7 +31,7 @@ type connection struct {
 	closed   bool
 	calls    map[int]*call
 	lastCall int
-	header   outside.Header // of the last call
+	header   outside.Header // the header of the last call
 }
 
 // connect has the simulation dial for a client. The client gets no byte until that has succeeded.
