@@ -41,6 +41,7 @@ type record struct {
 	open   bool          // the last spell goes on
 	row    int           // of requests in a row that went well since the last that failed
 	again  time.Duration // from when on they did, see followOK
+	answer time.Duration // when the first of the row was answered
 	before int           // how many of the row were sent earlier
 	rule   sim.EventID   // of the last that failed; 0: requests have gone by another since
 	sentOK time.Duration // when the last that went well was sent
@@ -140,7 +141,8 @@ func (r *record) follow(s *shot) *Spell {
 const slow = time.Second
 
 // followOK looks at a request that went well. Where a part of them fails, several go well before the trouble is over;
-// it is when requests go by another rule, and when those have ended that were long on their way.
+// it is when requests go by another rule, and when those have ended that the trouble held up. A request that was sent
+// after the first answer was not held up: however slow it is, requests succeed.
 func (r *record) followOK(s *shot) *Spell {
 	gap := s.at - r.sentOK
 	r.sentOK = s.at
@@ -151,14 +153,15 @@ func (r *record) followOK(s *shot) *Spell {
 	spell.tick(s.at, 0)
 	spell.Gap = max(spell.Gap, gap)
 	if r.row++; r.row == 1 || r.rule != 0 && s.rule != r.rule {
-		r.again, spell.ended, r.before = s.at, s.cause, r.row-1
+		r.again, r.answer, spell.ended, r.before = s.at, s.ended, s.cause, r.row-1
 		if s.rule != r.rule {
 			r.rule = 0
 		}
 	}
-	if s.ended-s.at > r.slow && s.ended > r.again {
+	if s.at < r.answer && s.ended-s.at > r.slow && s.ended > r.again {
 		r.again, spell.ended = s.ended, s.cause
 	}
+	r.answer = min(r.answer, s.ended)
 	if s.at < r.again {
 		r.before = r.row
 	}

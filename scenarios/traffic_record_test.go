@@ -8,29 +8,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Three requests fail, and the answer of one that went well came only after half a minute: all that were sent meanwhile
-// count.
-func TestSpellCountsAllThatWereSentUntilItsEnd(t *testing.T) {
-	met := newRecord(&Traffic{})
-	r := &met
-	for i := range 120 {
-		now := time.Duration(i) * time.Second
-		s := r.send(now)
-		s.ended = now
-		switch i {
-		case 10, 12, 14:
-			s.what = "no answer"
-		case 16:
-			s.ended += 30 * time.Second
+// Three requests fail. The spell lasts until the requests that it held up are answered, and all that were sent meanwhile
+// count. Later answers do not prolong it, however slow they are.
+func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		takes    func(number int) int // seconds
+		to, sent int
+	}{
+		{"all are quick", func(int) int { return 0 }, 15, 5},
+		{"the next ones are held up", func(i int) int { return max(45-i, 0) }, 45, 35},
+		{"a later one is slow", func(i int) int { return map[int]int{16: 30}[i] }, 15, 5},
+		{"all are slow", func(int) int { return 2 }, 18, 8},
+	} {
+		r := newRecord(&Traffic{})
+		for i := range 120 {
+			s := r.send(time.Duration(i) * time.Second)
+			s.ended = s.at + time.Duration(c.takes(i))*time.Second
+			s.what = map[int]string{10: "no answer", 12: "no answer", 14: "no answer"}[i]
+			r.note(s)
 		}
-		r.note(s)
+		spells := r.finish(125 * time.Second)
+		require.Len(t, spells, 1, c.name)
+		assert.Equal(t, time.Duration(c.to)*time.Second, spells[0].To, c.name)
+		assert.Equal(t, []int{c.sent, 3}, []int{spells[0].Sent, spells[0].Failed}, c.name)
+		assert.False(t, spells[0].Fails(30*time.Second), c.name)
 	}
-	spells := r.finish(120 * time.Second)
-	require.Len(t, spells, 1)
-	assert.Equal(t, 46*time.Second, spells[0].To)
-	assert.True(t, spells[0].Fails(20*time.Second))
-	assert.False(t, spells[0].Fails(30*time.Second), "only an answer is outstanding")
-	assert.Equal(t, []int{36, 3}, []int{spells[0].Sent, spells[0].Failed})
 }
 
 // A third of the requests fail: while one still waits for its answer, those that went well meanwhile say nothing.
