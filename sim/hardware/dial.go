@@ -63,7 +63,7 @@ type dialing struct {
 	behind   string    // the address behind that machine; "": its own
 	toPort   int
 	passedOn bool        // the machine that it first went to has sent it on
-	dropped  sim.EventID // why the filter or a Steering has dropped the last SYN
+	dropped  sim.EventID // why the last SYN was dropped: by the filter, by a Steering, or for lack of a pod
 	attempt  *dialing    // of a name with a Record: the dial of its current address
 	attempts int
 	accepted bool // a SYN has got through
@@ -291,6 +291,10 @@ func (d *dialing) sentOn() bool {
 func (d *dialing) unresolved() {
 	p, to := d.process, d.to
 	net := &to.dc.net
+	if to.off.by > net.dc.kernel.Cause() { // the machine was off after the rule that leads here was made
+		d.dropped = to.off.by
+		net.dc.kernel.Because(d.dropped)
+	}
 	net.dc.kernel.Root().At(to.resolve(d.behind), "ARP", func() {
 		if d.done == nil || !to.answers() || net.cut(to, p.machine) {
 			return

@@ -409,6 +409,9 @@ func (s *Server) fatal(what string, err error) {
 	if file := (*fs.PathError)(nil); errors.As(err, &file) && errors.Is(err, hardware.ErrNotExist) {
 		failed.Name = file.Path
 	}
+	if errors.Is(err, hardware.ErrNoSpace) { // and not whatever made it write
+		_, _, failed.Cause = s.process.Machine().Disk().FullSince()
+	}
 	s.kernel.Because(s.scope.Emit(failed))
 	s.process.Exit(1, text)
 }
