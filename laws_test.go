@@ -55,6 +55,7 @@ var exceptions = []exception{
 	{"sim/shell/etcdctl", "package-size", "", 18, "a file for each group of etcdctl's commands, as upstream has"},
 	{"sim/shell/kubectl", "package-size", "", 75, "a file for each verb of kubectl, as upstream has a package"},
 	{"sim/shell/kubeadm", "package-size", "", 20, "a file for each command, and for what its phases share"},
+	{"cmd/ksim/story", "package-size", "", 16, "a file for each thing that is told, all in the words of one phrasebook"},
 	{"scenarios/dump", "package-size", "", 17, "a file for each form of input, and for each thing that is made up"},
 	{"scenarios/condition", "package-size", "", 17, "one language: its types, values, functions, limits and messages"},
 	{"scenarios", "package-size", "", 35, "what a user writes: format, its checks by section, runner, verdicts"},

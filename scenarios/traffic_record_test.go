@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Three requests fail. The spell lasts until the requests that it held up are answered, and all that were sent meanwhile
-// count. Later answers do not prolong it, however slow they are.
+// Three requests fail. The spell lasts until the requests that it held up are answered, and all that were sent
+// meanwhile count. Later answers do not prolong it, however slow they are.
 func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
 	for _, c := range []struct {
 		name     string

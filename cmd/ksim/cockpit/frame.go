@@ -126,6 +126,9 @@ func (f *frame) really(pod *corev1.Pod) string {
 	if !f.states.Back(api.EventName(pod), pod.Spec.NodeName, f.now) {
 		return "OFF"
 	}
+	if f.states.Evicted(api.EventName(pod)) {
+		return "ended"
+	}
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
 	return map[bool]string{true: "runs"}[slices.ContainsFunc(pod.Status.ContainerStatuses, runs)]
 }

@@ -46,34 +46,47 @@ func (f *frame) writeHeadline() {
 	}
 }
 
-// tellEffects names the fault behind the worst effect, with all that comes from it. The longest form is the first.
+// tellEffects names the faults behind the worst effect, with all that comes from them. The longest form is the first.
 func (f *frame) tellEffects() (forms []string) {
 	worst := f.effects[0]
-	i := slices.IndexFunc(f.faults, worst.From)
-	if i < 0 {
-		return []string{sentence(worst.Explained()), sentence(worst.Text()), sentence(cmp.Or(worst.Brief, worst.What))}
+	brief := []string{worst.Text(), worst.What, cmp.Or(worst.Brief, worst.What)}
+	if len(worst.Causes) == 0 {
+		return f.reassure([]string{sentence(worst.Explained()), sentence(brief[0]), sentence(brief[2])})
 	}
-	cause, effects := f.faults[i], []string(nil)
+	var causes, briefly, effects []string
+	for _, t := range worst.Causes {
+		causes, briefly = append(causes, t.Text()), append(briefly, t.Brief)
+	}
+	other := func(cause *story.Trouble) bool { return !slices.Contains(worst.Causes, cause) }
 	for _, t := range f.effects {
-		if t.From(cause) {
+		if len(t.Causes) > 0 && !slices.ContainsFunc(t.Causes, other) {
 			effects = append(effects, t.Text())
 		}
 	}
 	const most = 3
 	for n := min(len(effects), most); n > 0; n-- {
-		forms = append(forms, sentence(cause.Text()+": "+strings.Join(effects[:n], ", ")))
+		forms = append(forms, sentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
 	}
+	first := worst.Causes[0]
+	if len(causes) == 1 && strings.HasSuffix(first.What, ")") { // why it fails says more than one of its effects
+		forms = append(forms, sentence(first.What))
+	}
+	for _, effect := range brief {
+		forms = append(forms, sentence(strings.Join(briefly, ", and ")+": "+effect))
+	}
+	if len(causes) > 1 { // one of them alone does not explain it
+		forms = append(forms, sentence(worst.Explained()), sentence(brief[2]))
+	}
+	return f.reassure(append(forms, sentence(first.Brief)))
+}
+
+// reassure adds a longer form that says so if the control plane is out of order and no application suffers.
+func (f *frame) reassure(forms []string) []string {
 	missed := func(t *story.Trouble) bool { return t.Rank == story.Users || t.Rank == story.Applications }
-	if worst.Rank == story.Everything && len(f.pods) > 0 && !slices.ContainsFunc(f.effects, missed) {
-		forms = append([]string{forms[0] + " Applications run on."}, forms...)
+	if f.effects[0].Rank != story.Everything || len(f.pods) == 0 || slices.ContainsFunc(f.effects, missed) {
+		return forms
 	}
-	if strings.HasSuffix(cause.What, ")") { // why it fails says more than one of its effects
-		forms = append(forms, sentence(cause.What))
-	}
-	for _, effect := range []string{worst.Text(), worst.What, cmp.Or(worst.Brief, worst.What)} {
-		forms = append(forms, sentence(cause.Brief+": "+effect))
-	}
-	return append(forms, sentence(cause.Brief))
+	return append([]string{forms[0] + " Applications run on."}, forms...)
 }
 
 // sentence begins with a capital letter, unless a name stands there, and ends with a full stop.
@@ -112,11 +125,12 @@ func (f *frame) expect() {
 		return
 	}
 	steps := slices.ContainsFunc(f.next, func(c story.Coming) bool { return c.Act })
-	off, now := f.whole.States().Those("machine", "down"), slices.Concat(f.effects, f.faults)
+	now := slices.Concat(f.effects, f.faults)
+	off := func(t *story.Trouble) bool { return t.Fault == story.PowerOff }
 	effects, faults := story.Troubles(f.whole, f.whole, !f.drill.Hides())
 	for _, t := range append(effects, faults...) {
 		why := "after " + clock(played)
-		if !steps && slices.ContainsFunc(t.Hosts, func(host string) bool { return slices.Contains(off, host) }) {
+		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "needs a command"
 		}
 		if slices.ContainsFunc(now, func(n *story.Trouble) bool { return n.Object == t.Object }) { // else a line above tells

@@ -17,7 +17,7 @@ import (
 // What the screen once said wrongly. A command is typed after 10 s, and the screen is read at another time. With
 // -trials, all moments are tried, else a few.
 func TestMomentsThatWereToldWrongly(t *testing.T) {
-	const three = "{controlPlanes: 3, workers: 3, zones: [a, b, c]}"
+	const two, three = "{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 3, zones: [a, b, c]}"
 	for i, c := range []struct {
 		cluster, command string
 		at               time.Duration
@@ -30,7 +30,7 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2", time.Minute, 200,
 			"etcd on cp-2 does not start .*server.crt is missing", "was killed"},
 		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"}, // it is off then
-		{"{controlPlanes: 2, workers: 2}", "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
+		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
 			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server hears of it
 		{three, agent + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one returns with it
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
@@ -48,6 +48,17 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		{three, "ssh worker-1 systemctl stop containerd; fault partition cp-2 worker-2", time.Minute, 200,
 			`start containerd \(that mends a part\)`, "pods are back"}, // they run
 		{three, "fault isolate zone/b", 64 * time.Second, 120, "cp-2 and worker-2 are cut off", "stays"},
+		{two, "fault slow-disk cp-1 500ms; sleep 60; ssh cp-2 mv /etc/kubernetes/manifests/etcd.yaml /root/",
+			90 * time.Second, 200, "etcd on cp-2 does not run: nothing can be changed", ""},
+		{two, "fault isolate cp-2; fault skew-clock cp-1 -5m", 15 * time.Second, 200, "every machine: nothing can", ""},
+		{three, "fault crash zone/b; sleep 60; fault full-disk cp-3", 80 * time.Second, 200,
+			"cp-2 and worker-2 are off, and the disk of cp-3 is full: nothing can be changed", ""},
+		{three, "fault crash worker-1; kubectl delete deployment web", 25 * time.Second, 200,
+			"All requests of users fail: the Service has no pods", ""},
+		{three, "kubectl set image deployment web web=nginx:nonsense; sleep 60; ssh worker-2 reboot", 85 * time.Second, 200,
+			"worker-2 is booting.*: .* of users fail", "after kubectl"},
+		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
+			`pods? down(.|\n)*worker-1 +1/1 Running +ended`, "counts? as not ready|evicted by"},
 	} {
 		if i%8 > 0 && !thorough.All() {
 			continue

@@ -38,6 +38,7 @@ var headlineClaims = slices.Concat([]claim{
 			}), strings.Join(m.troubles(m.at), "; "))
 		}},
 	{`(\d+) steps? of the scenario: f continues it\.$`, func(*instant, []string) string { return "" }},
+	{`, and (?P<rest>.*)$`, func(*instant, []string) string { return "" }}, // another fault
 }, conditionClaims, effectClaims, podClaims, []claim{
 	{` until ` + clockForm, func(m *instant, words []string) string {
 		if m.over == nil {
@@ -45,6 +46,10 @@ var headlineClaims = slices.Concat([]claim{
 		}
 		at, ends := m.over()
 		return wrongIf(!ends || !near(clockOf(words[0]), at), "it ends "+when(at, ends))
+	}},
+	{`: the Service has no pods`, func(m *instant, _ []string) string {
+		stays := func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil && p.Labels["app"] == "web" }
+		return wrongIf(m.scenario.Name == "judged" && slices.ContainsFunc(m.now().pods(), stays), "it has some")
 	}},
 	{` Applications run on\.`, func(m *instant, _ []string) string {
 		return cmp.Or(strings.Join(m.now().missing(m.now().serves), ", "),
@@ -101,7 +106,7 @@ var conditionClaims = []claim{
 	{listForm + isForm + `(booting|shutting down)`, func(m *instant, words []string) string {
 		return m.wrong(words[0], words[1])
 	}},
-	{`([\w-]+) on ` + listForm + ` do(?:es)? not start(?: \(.*?\))?`, func(m *instant, words []string) string {
+	{`([\w-]+) on ` + listForm + ` do(?:es)? not (?:start|run)(?: \(.*?\))?`, func(m *instant, words []string) string {
 		m.lasts(func(s *state) bool { return !s.running(words[0] + " on " + namesIn(words[1])[0]) })
 		return wrongIf(m.now().member(namesIn(words[1])[0]).Up, "it runs")
 	}},

@@ -123,11 +123,12 @@ type judge struct {
 	source   string
 	seed     uint64
 	*witness
+	variants map[int]*judge // of the scenario with only some of its steps, by a bit for each step
 }
 
 func newJudge(source string, seed uint64) (*judge, error) {
 	s, err := scenarios.Parse(scenarios.Source{Name: "judged.yaml", Data: []byte(source)})
-	return &judge{scenario: s, source: source, seed: seed}, err
+	return &judge{scenario: s, source: source, seed: seed, variants: map[int]*judge{}}, err
 }
 
 // horizon is how long after a moment its sentences are checked: the cockpit looks ahead as far.
@@ -156,7 +157,7 @@ func (j *judge) check(s *cockpit.Summary, at time.Duration, found *findings) {
 	said := func(sentence string, m *instant, claims []claim) {
 		found.sentences++
 		m.judge = j
-		for _, wrong := range m.read(sentence, claims) {
+		for _, wrong := range append(m.read(sentence, claims), m.blames()...) {
 			found.add(kindOf(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
 				scenarios.Clock(at), wrong, sentence, scenarios.Clock(max(m.then, m.at)), stepsOf(j.scenario)))
 		}
@@ -207,7 +208,8 @@ type instant struct {
 	then   time.Duration // when something happens that it tells of; 0: it tells what is so now
 	holds  func(*state) bool
 	over   func() (at time.Duration, ends bool)
-	advice string // the command behind its words
+	advice string   // the command behind its words
+	parts  []string // that have been read
 }
 
 // read takes a sentence apart and returns what is wrong in it.
@@ -215,7 +217,7 @@ func (m *instant) read(sentence string, claims []claim) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
 		i := slices.IndexFunc(claims, func(c claim) bool {
-			form = regexp.MustCompile("^(?:" + c.form + ")")
+			form = compiled("^(?:" + c.form + ")")
 			return form.MatchString(rest)
 		})
 		if i < 0 {
@@ -229,7 +231,7 @@ func (m *instant) read(sentence string, claims []claim) (wrong []string) {
 		if text := claims[i].check(m, words[1:]); text != "" {
 			wrong = append(wrong, fmt.Sprintf("%q: %s", strings.TrimSpace(part), text))
 		}
-		rest = left
+		m.parts, rest = append(m.parts, part), left
 	}
 	return wrong
 }

@@ -95,9 +95,7 @@ var nextClaims = slices.Concat([]claim{
 			return !slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
 		}},
 	{`(?:is|are) evicted by (?:its|their) kubelets?`, func(s *state, name string, _ []string) bool {
-		return !slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { // it succeeds if it ends with 0
-			return p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
-		})
+		return !s.running(name)
 	}},
 	{`becomes? NotReady`, func(s *state, name string, _ []string) bool {
 		return s.node(name) != nil && s.ready(name) != "True"

@@ -2,12 +2,23 @@ package judge_test
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"ksim/scenarios"
 )
+
+var patterns = map[string]*regexp.Regexp{}
+
+// compiled compiles each regular expression once.
+func compiled(pattern string) *regexp.Regexp {
+	if patterns[pattern] == nil {
+		patterns[pattern] = regexp.MustCompile(pattern)
+	}
+	return patterns[pattern]
+}
 
 func wrongIf(wrong bool, text string) string {
 	if wrong {

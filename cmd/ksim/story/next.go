@@ -155,8 +155,7 @@ func (o *outlook) events() {
 	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some reach the API late
 	for _, e := range slices.SortedStableFunc(o.memory.events(), byTime) {
 		at, cause := e.T, o.run.event(e.Cause)
-		evicted := e.Reason == "Evicted" || strings.HasSuffix(e.Reason, "Eviction")
-		if p := o.pods[e.Object]; p != nil && evicted && p.Created <= e.T {
+		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.Created <= e.T {
 			at = p.lost() // a slow etcd takes a while to write what was decided
 		}
 		if p := o.pods[e.Related]; p != nil && e.Reason == "SuccessfulCreate" && p.Scheduled.Sub(p.Created) <= soon {

@@ -107,6 +107,7 @@ type States struct {
 	run    *Run
 	of     map[[2]string][]Change // by what it is and its name, oldest first
 	starts map[string][]sim.Time  // of containers, by pod, after a machine was switched on; nil: nobody has asked yet
+	ended  map[string]sim.Time    // when a kubelet last evicted a pod; nil: nobody has asked yet
 }
 
 // States returns what is known of the run's changes.
@@ -155,6 +156,24 @@ func (s *States) Back(pod, machine string, t sim.Time) bool {
 	return from <= s.run.Start || slices.ContainsFunc(s.started(pod), func(at sim.Time) bool {
 		return at >= from && at <= t
 	})
+}
+
+// Evicted reports whether a pod's kubelet has evicted it. The API does not hear of that while the node is cut off.
+func (s *States) Evicted(pod string) bool {
+	if s.ended == nil {
+		s.ended = map[string]sim.Time{}
+		for e := range each(s.run.Trace) {
+			if e.Reason == "Evicted" {
+				s.ended[e.Object] = e.T
+			}
+		}
+		for _, p := range s.run.Pods {
+			if p.Created > s.ended[p.Name] { // a StatefulSet has made another of the same name
+				delete(s.ended, p.Name)
+			}
+		}
+	}
+	return s.ended[pod] > 0
 }
 
 // started returns when containers of a pod started after the first event that Back asks for.

@@ -23,14 +23,10 @@ type Trouble struct {
 	Brief  string        // What, without details; "": it has none
 	Why    string        // etcd has 1 of 3 members, and needs 2; "": that is unknown
 	Until  time.Duration // it ends by itself then; Never: it does not; 0: What says enough
-	Hosts  []string      // the machines that have the fault, or from which the effect comes
+	Hosts  []string      // the machines that have the fault
+	Causes []*Trouble    // the faults that are known to lead to the effect
 	Object string        // that ksim why explains
 	Fault  string        // as truth.Machine has it; "": this is an effect
-}
-
-// From reports whether a fault of a machine leads to the trouble.
-func (t *Trouble) From(fault *Trouble) bool {
-	return slices.ContainsFunc(t.Hosts, func(host string) bool { return slices.Contains(fault.Hosts, host) })
 }
 
 // Text says what is wrong, and until when.
@@ -62,6 +58,7 @@ type diagnosis struct {
 	now     sim.Time
 	further *States // of the same run, as far as it is known
 	traces  bool    // effects to the faults behind them
+	faults  []*Trouble
 	effects []*Trouble
 }
 
@@ -73,6 +70,7 @@ func Troubles(run, further *Run, causes bool) (effects, faults []*Trouble) {
 	}
 	d := &diagnosis{memory: remember(run), now: run.Start.Add(run.Duration), further: further.States(), traces: causes}
 	answers := run.After.Etcd.Quorum && run.After.Etcd.Leader != "" && len(d.Those("api", "ready")) > 0
+	d.machines()
 	d.controlPlane()
 	d.requests(answers)
 	d.applications()
@@ -82,7 +80,7 @@ func Troubles(run, further *Run, causes bool) (effects, faults []*Trouble) {
 	}
 	d.drains()
 	slices.SortStableFunc(d.effects, func(a, b *Trouble) int { return cmp.Compare(a.Rank, b.Rank) })
-	return d.effects, d.faults()
+	return d.effects, d.faults
 }
 
 func (d *diagnosis) add(t Trouble) { d.effects = append(d.effects, &t) }
@@ -106,14 +104,15 @@ func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
 func (d *diagnosis) controlPlane() {
 	etcd, servers, down := &d.run.After.Etcd, d.Those("api", "ready", "not ready"), d.Those("api", "not ready")
 	up, all := d.Voters(etcd)
-	needed, missing, about := Majority(all), []string(nil), ""
-	for _, m := range etcd.Members {
+	needed, about := Majority(all), ""
+	var causes []*Trouble
+	for m := range each(etcd.Members) {
 		if m.Alarm == "NOSPACE" {
 			d.add(Trouble{What: "nothing can be written", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
 			return
 		}
 		if !m.Connected {
-			missing, about = append(missing, m.Machine), "etcdmember/"+m.Name
+			causes, about = distinct(append(causes, d.ofMember(m))...), "etcdmember/"+m.Name
 		}
 	}
 	writable := func(at sim.Time) bool {
@@ -128,18 +127,19 @@ func (d *diagnosis) controlPlane() {
 		if up >= needed {
 			why = "the members of etcd do not reach each other"
 		}
-		d.add(Trouble{What: "nothing can be changed", Why: why, Until: d.when(writable), Hosts: missing, Object: about})
+		d.add(Trouble{What: "nothing can be changed", Why: why, Until: d.when(writable), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
-		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Hosts: missing, Object: about})
+		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
-		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable), Hosts: down})
+		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable),
+			Causes: d.ofServers(down)})
 	case up < all:
 		spare := strings.Replace(fmt.Sprintf("can lose %d more", max(up-needed, 0)), " 0 ", " no ", 1)
 		d.add(Trouble{Rank: Cluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
-			Brief: "etcd " + spare, Hosts: missing, Object: about})
+			Brief: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
 		d.add(Trouble{Rank: Cluster, What: "the API server on " + Names(down) + " is not ready; the others serve",
-			Hosts: down, Object: "pod/kube-system/kube-apiserver-" + down[0]})
+			Causes: d.ofServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
 
@@ -155,7 +155,7 @@ func (d *diagnosis) requests(answers bool) {
 			continue
 		}
 		t := Trouble{Rank: Users, What: Share(s) + " of the requests of " + probe.Name + " fail", Until: Never,
-			Object: "traffic/" + probe.Name}
+			Why: Reasons(s), Object: "traffic/" + probe.Name}
 		if _, down := s.Down(at); down {
 			t.What = "all requests of " + probe.Name + " fail"
 		}
@@ -163,8 +163,13 @@ func (d *diagnosis) requests(answers bool) {
 		if !later.Open && later.To+sure <= d.further.run.Duration {
 			t.Until = later.To
 		}
-		if t.Hosts, t.Why = d.cause(s.Cause(at)); t.Hosts != nil || t.Why == "" {
-			t.Why = Reasons(s)
+		switch act, known := d.origin(s.Cause(at)); {
+		case d.unwanted(probe.Service):
+			t.Why = "the Service has no pods"
+		case known && isTyped(&act):
+			t.Why = after(&act)
+		case known:
+			t.Causes = distinct(d.madeBy(&act))
 		}
 		d.add(t)
 	}
@@ -176,7 +181,7 @@ func (d *diagnosis) applications() {
 	var lost, waiting, replaced []*PodLife
 	works, until := 0, d.complete()
 	runs := func(p *PodLife) bool {
-		return p.Ended == 0 && p.Ready != never && p.Waits == "" && d.Back(p.Name, p.Node, d.now)
+		return p.Ended == 0 && p.Ready != never && p.Waits == "" && d.Back(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
 	}
 	for _, p := range d.run.Pods {
 		switch {
@@ -196,16 +201,15 @@ func (d *diagnosis) applications() {
 	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLife).bare) { // nothing replaces them
 		until = Never
 	}
-	add := func(what, why, about string, hosts ...string) {
-		d.add(Trouble{Rank: Applications, What: what, Why: why, Until: until, Hosts: hosts, Object: about})
+	add := func(what, why, about string, causes ...*Trouble) {
+		d.add(Trouble{Rank: Applications, What: what, Why: why, Until: until, Causes: causes, Object: about})
 	}
 	if n := len(lost); n > 0 {
 		what := Count(n, "pod") + " down"
 		if n == len(only(lost, runs)) {
 			what = Say(n, "{n} {pod runs and counts|pods run and count} as not ready")
 		}
-		hosts, _ := d.originsOf(nodesOf(lost))
-		add(what, d.saying(lost), "node/"+lost[0].Node, hosts...)
+		add(what, d.saying(lost), "node/"+lost[0].Node, d.ofPods(lost)...)
 	}
 	if n := len(waiting); n > 0 {
 		what := Say(n, "{n} of %d pods {is|are} not ready", works+n)
@@ -223,15 +227,8 @@ func (d *diagnosis) applications() {
 		}
 	}
 	if len(replaced) > 0 {
-		d.add(Trouble{Rank: Applications, What: d.saying(replaced), Hosts: nodesOf(replaced), Object: replaced[0].Name})
+		d.add(Trouble{Rank: Applications, What: d.saying(replaced), Causes: d.ofPods(replaced), Object: replaced[0].Name})
 	}
-}
-
-func nodesOf(pods []*PodLife) (nodes []string) {
-	for _, p := range pods {
-		nodes = append(nodes, p.Node)
-	}
-	return nodes
 }
 
 // saying tells what pods wait for: api-..bwj7r and api-..mpswx wait: no node fits.
@@ -285,12 +282,8 @@ func (d *diagnosis) complete() (until time.Duration) {
 
 // leaders tells of components that nobody leads, or whose leader does not work.
 func (d *diagnosis) leaders() {
-	var expired []string // those that lead would talk to the API server beside them
-	for _, m := range d.run.Before.Machines {
-		if strings.HasPrefix(d.state("fault", m.Name), "expired ") {
-			expired = append(expired, m.Name)
-		}
-	}
+	// Those that lead would talk to the API server beside them.
+	expired := firstOf(d.faults, func(t *Trouble) bool { return strings.HasPrefix(t.Fault, "expired ") })
 	for _, c := range [][2]string{{"kube-controller-manager", "pods that die are not replaced"},
 		{"kube-scheduler", "new pods get no node"}} {
 		idle := regexp.MustCompile("paused " + c[0] + "|stands still|cut off from every")
@@ -299,8 +292,12 @@ func (d *diagnosis) leaders() {
 			return d.on(machine) && !idle.MatchString(d.state("fault", machine))
 		}
 		if leads := strings.Fields(now); !slices.ContainsFunc(leads, works) {
+			causes := []*Trouble{expired}
+			for _, machine := range leads {
+				causes = append(causes, d.blame(symptom{machine: machine, program: c[0]}))
+			}
 			d.add(Trouble{Rank: Cluster, What: c[1], Why: "no " + properName(c[0]) + " is active",
-				Hosts:  append(leads, expired...),
+				Causes: distinct(causes...),
 				Object: "lease/kube-system/" + c[0], Until: d.when(func(at sim.Time) bool {
 					next := d.further.At("leader", c[0], at).State
 					return next != "" && next != now
@@ -313,10 +310,17 @@ func (d *diagnosis) leaders() {
 // although their Node was deleted.
 func (d *diagnosis) nodes() {
 	if lost := slices.DeleteFunc(d.Those("node", "False", "Unknown"), d.faulty); len(lost) > 0 {
-		hosts, why := d.originsOf(lost)
-		d.add(Trouble{Rank: Cluster, What: Names(lost) + Say(len(lost), " {is|are} NotReady"), Why: why, Hosts: hosts,
-			Object: "node/" + lost[0],
-			Until:  d.when(func(at sim.Time) bool { return d.further.At("node", lost[0], at).State == "True" })})
+		var causes []*Trouble
+		for _, node := range lost {
+			causes = append(causes, d.ofNode(node, d.now))
+		}
+		why := ""
+		if act, known := d.origin(d.notReady(lost[0])); known {
+			why = after(&act)
+		}
+		d.add(Trouble{Rank: Cluster, What: Names(lost) + Say(len(lost), " {is|are} NotReady"),
+			Why: why, Causes: jointly(causes), Object: "node/" + lost[0],
+			Until: d.when(func(at sim.Time) bool { return d.further.At("node", lost[0], at).State == "True" })})
 	}
 	for _, m := range d.run.Before.Machines {
 		if d.state("node", m.Name) == nodeDeleted && d.on(m.Name) &&
@@ -345,28 +349,45 @@ func (d *diagnosis) faulty(machine string) bool {
 	return !d.on(machine) || d.state("fault", machine) != ""
 }
 
-// faults lists what is wrong with machines. Those with the same fault stand together.
-func (d *diagnosis) faults() (all []*Trouble) {
-	var faults groups[string] // machines, by what is wrong with them
+// wrong lists the faults of a machine.
+func (d *diagnosis) wrong(machine string) []string {
+	if !d.on(machine) {
+		return []string{PowerOff}
+	}
+	return only(strings.Split(d.state("fault", machine), "; "), func(fault string) bool { return fault != "" })
+}
+
+// kindOf is the same for all machines of a partition, though each is cut off from others.
+func kindOf(fault string) string {
+	if strings.HasPrefix(fault, "cut off from ") && fault != "cut off from every machine" {
+		return "cut off from other machines"
+	}
+	return fault
+}
+
+// failingEtcd is the fault of a machine whose member of etcd does not run, if no other fault explains that.
+const failingEtcd = "failing etcd"
+
+// machines tells what is wrong with machines. Those with the same fault stand together.
+func (d *diagnosis) machines() {
+	var faults, failing groups[string] // machines, by what is wrong with them
 	for _, m := range d.run.Before.Machines {
-		wrong := d.state("fault", m.Name)
-		if !d.on(m.Name) {
-			wrong = PowerOff
-		}
-		for fault := range strings.SplitSeq(wrong, "; ") {
-			if strings.HasPrefix(fault, "cut off from ") && fault != "cut off from every machine" {
-				fault = "cut off from other machines" // each from others: one line for a partition
-			}
-			if fault != "" && m.Name != spec.Admin {
-				faults.add(fault, m.Name)
+		for _, fault := range d.wrong(m.Name) {
+			if m.Name != spec.Admin {
+				faults.add(kindOf(fault), m.Name)
 			}
 		}
 	}
-	for _, m := range d.run.After.Etcd.Members {
-		if m.Machine != "" && !m.Up && !d.faulty(m.Machine) {
-			faults.add("failing etcd"+d.failure(m.Name), m.Machine)
+	d.addFaults(faults)
+	for m := range each(d.run.After.Etcd.Members) {
+		if m.Machine != "" && !m.Up && d.ofMember(m) == nil {
+			failing.add(failingEtcd+d.failure(m.Name), m.Machine)
 		}
 	}
+	d.addFaults(failing)
+}
+
+func (d *diagnosis) addFaults(faults groups[string]) {
 	for _, g := range faults {
 		t := &Trouble{Rank: Cluster, What: Fault(g.key, Names(g.names), len(g.names)), Hosts: g.names,
 			Object: "machine/" + g.names[0], Fault: g.key}
@@ -384,12 +405,11 @@ func (d *diagnosis) faults() (all []*Trouble) {
 			t.Until = 0
 		}
 		acts := func(s scenarios.StepResult) bool { return s.T > d.run.Duration && s.T <= t.Until } // which may end it
-		if strings.HasPrefix(g.key, "failing ") || slices.ContainsFunc(d.further.run.Steps, acts) {
+		if strings.HasPrefix(g.key, failingEtcd) || slices.ContainsFunc(d.further.run.Steps, acts) {
 			t.Until = Never
 		}
-		all = append(all, t)
+		d.faults = append(d.faults, t)
 	}
-	return all
 }
 
 // failure returns why a member of etcd does not start; "": that is not known.
@@ -406,33 +426,6 @@ func (d *diagnosis) failure(member string) string {
 		}
 	}
 	return ""
-}
-
-// originsOf adds to nodes the machines whose faults made them NotReady, and says after what that came.
-func (d *diagnosis) originsOf(nodes []string) (hosts []string, after string) {
-	hosts = slices.Clone(nodes)
-	for _, name := range nodes {
-		if lost := d.said("NodeNotReady", "node/"+name); len(lost) > 0 {
-			from, why := d.cause(lost[len(lost)-1].Seq)
-			hosts, after = append(hosts, from...), cmp.Or(after, why)
-		}
-	}
-	return hosts, after
-}
-
-// cause returns the machine whose fault an event goes back to, or none, and after what it came; "": that is unknown.
-func (d *diagnosis) cause(id sim.EventID) (hosts []string, after string) {
-	if !d.traces {
-		return nil, ""
-	}
-	act, known := Origin(d.run.Log, id)
-	if !known {
-		return nil, ""
-	}
-	if !isTyped(&act) {
-		hosts = []string{strings.Split(act.Object+"/", "/")[1]} // machine/cp-1, process/cp-1/etcd
-	}
-	return hosts, "after " + cmp.Or(FirstLine(act.Name), act.Message)
 }
 
 func (s *States) podsOf(w *Workload) []*PodLife {

@@ -369,32 +369,41 @@ func explained(run *Run, scenes []Scene) []Scene {
 // PowerOff is the fault of a machine without power, beside those that truth.Machine.Wrong has.
 const PowerOff = "off"
 
-// faults are the words for them, by how they begin; MACHINES are those that have one.
-var faults = []struct {
-	fault *regexp.Regexp
-	says  string
-}{
-	{regexp.MustCompile(`^(off|booting|shutting|cut)\b.*`), "MACHINES {is|are} $0"},
-	{regexp.MustCompile(`^stands .*`), "MACHINES {is|are} paused"},
-	{regexp.MustCompile(`^(paused|stopped) (.*)`), "$2 on MACHINES is $1"},
-	{regexp.MustCompile(`^failing ([^:]*): (.+)`), "$1 on MACHINES does not start ($2)"},
-	{regexp.MustCompile(`^failing ([^:]*).*`), "$1 on MACHINES does not start"},
+// faultKind is a kind of fault of a machine.
+type faultKind struct {
+	fault  *regexp.Regexp
+	says   string // MACHINES are those that have it
+	events string // the reasons of the events that make it
+}
+
+// faults are the kinds of faults. The first one that matches counts.
+var faults = []faultKind{
+	{regexp.MustCompile(`^(off|booting|shutting)\b.*`), "MACHINES {is|are} $0",
+		"MachineCrashed MachineRebooting MachineStarted DiskLost"},
+	{regexp.MustCompile(`^cut off from every.*`), "MACHINES {is|are} $0", "MachineIsolated"},
+	{regexp.MustCompile(`^cut .*`), "MACHINES {is|are} $0", "NetworkPartitioned"},
+	{regexp.MustCompile(`^stands .*`), "MACHINES {is|are} paused", "MachinePaused"},
+	{regexp.MustCompile(`^paused (.*)`), "$1 on MACHINES is paused", "ProcessPaused"},
+	{regexp.MustCompile(`^stopped (.*)`), "$1 on MACHINES is stopped", ""},
+	{regexp.MustCompile(`^failing ([^:]*): (.+)`), "$1 on MACHINES does not start ($2)", "DiskLost"},
+	{regexp.MustCompile(`^failing ([^:]*).*`), "$1 on MACHINES does not run", "DiskLost"},
 	{regexp.MustCompile(`^expired .*`),
-		"the {API server's certificate|API servers' certificates} on MACHINES {has|have} expired"},
-	{regexp.MustCompile(`^full\b.*`), "the disk of MACHINES is full"},
-	{regexp.MustCompile(`^slow disk: (.*?)( each fsync)?$`), "an fsync on MACHINES takes $1"},
-	{regexp.MustCompile(`^(slow|lossy) .*`), "MACHINES has a $0"},
-	{regexp.MustCompile(`^wrong (clock: )?(.*)`), "the clock of MACHINES is wrong by $2"},
-	{regexp.MustCompile(`.*`), "MACHINES $0"}, // hears nothing from, sends nothing to
+		"the {API server's certificate|API servers' certificates} on MACHINES {has|have} expired", ""},
+	{regexp.MustCompile(`^full\b.*`), "the disk of MACHINES is full", "DiskFull"},
+	{regexp.MustCompile(`^slow disk: (.*?)( each fsync)?$`), "an fsync on MACHINES takes $1", "DiskSlowed"},
+	{regexp.MustCompile(`^slow .*`), "MACHINES has a $0", "LinkSlowed"},
+	{regexp.MustCompile(`^lossy .*`), "MACHINES has a $0", "LinkLossy"},
+	{regexp.MustCompile(`^wrong (clock: )?(.*)`), "the clock of MACHINES is wrong by $2", "ClockJumped"},
+	{regexp.MustCompile(`.*`), "MACHINES $0", "NetworkPartitioned"}, // hears nothing from, sends nothing to
+}
+
+func faultOf(fault string) *faultKind {
+	return first(faults, func(f *faultKind) bool { return f.fault.MatchString(fault) })
 }
 
 // Fault says of n machines which fault they have: cp-2 is cut off from every machine.
 func Fault(fault, machines string, n int) string {
-	for _, f := range faults {
-		if found := f.fault.FindStringSubmatchIndex(fault); found != nil {
-			says := f.fault.ExpandString(nil, Say(n, f.says), fault, found)
-			return strings.Replace(string(says), "MACHINES", machines, 1)
-		}
-	}
-	return ""
+	f := faultOf(fault)
+	says := f.fault.ExpandString(nil, Say(n, f.says), fault, f.fault.FindStringSubmatchIndex(fault))
+	return strings.Replace(string(says), "MACHINES", machines, 1)
 }
