@@ -53,6 +53,9 @@ func (j *judge) types(after string) bool {
 
 // causes reports whether one of the scenario's steps makes a fault, and makes the difference for an effect.
 func (m *instant) causes(fault, effect string) bool {
+	if m.variant(0).has(fault, m.at) > 0 { // no step makes it, as when a certificate expires
+		return true
+	}
 	return m.matters(func(with, without *judge) bool { return with.has(fault, m.at) > without.has(fault, m.at) }, effect)
 }
 

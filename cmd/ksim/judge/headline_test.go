@@ -66,7 +66,7 @@ var headlineClaims = slices.Concat([]claim{
 	{`[,;] (?P<rest>.*)$`, func(*instant, []string) string { return "" }},
 	{`\.`, func(*instant, []string) string { return "" }},
 	{`(?: ?after |answered |no such |no answer|connection|etcd |etcd's |no ready pod|\S+ container |` +
-		`the members of etcd |its Pod).*?` +
+		`the members of etcd |the webhook |its Pod).*?` +
 		`\.(?P<rest> (?:Press a:|Applications) .*)?$`, func(*instant, []string) string { return "" }},
 })
 
@@ -93,9 +93,11 @@ var conditionClaims = []claim{
 	{`[Tt]he disk (?:on|of) ` + listForm + ` is full`, func(m *instant, words []string) string {
 		return m.wrong(words[0], "full disk")
 	}},
-	{`[Aa]n fsync on ` + listForm + ` takes ([\w.]*\w)`, func(m *instant, words []string) string {
-		return m.wrong(words[0], "slow disk: "+words[1]+" each")
+	{`[Aa]n fsync on ` + listForm + ` takes ([\w.]*\w)(, often more)?`, func(m *instant, words []string) string {
+		return m.wrong(words[0], "slow disk: "+words[1]+" each fsync"+words[2])
 	}},
+	{`[Tt]he API server(?:'s|s') certificates? on ` + listForm + ` ha(?:s|ve) expired`,
+		func(m *instant, words []string) string { return m.wrong(words[0], "expired certificate") }},
 	{listForm + ` has a ((?:slow|lossy) link to [^,.:]*: [\d.]+ ?(?:ms more|s more|%))`,
 		func(m *instant, words []string) string {
 			return m.wrong(words[0], words[1])
@@ -116,7 +118,7 @@ var conditionClaims = []claim{
 		})
 	}},
 	{listForm + `(?: is| are)? ((?:cut off from|hears nothing from|sends nothing to) ` +
-		`(?:every machine|` + strings.Replace(listForm[1:len(listForm)-1], ")*?", ")*", 1) + `))`,
+		`(?:every machine|` + listForm[1:len(listForm)-1] + `))(?P<rest>(?:(?:, and |: | until |\. ).*|\.)?)$`,
 		func(m *instant, words []string) string { return m.wrong(words[0], words[1]) }},
 }
 
@@ -327,17 +329,18 @@ func (m *instant) share(probe, percent string) string {
 	for _, t := range m.traffic {
 		for _, s := range t.Spells {
 			if t.Name == probe && s.From <= m.at && m.at <= s.To {
-				from = max(from, s.From) // before that, none failed
+				every := max(time.Second, t.Every)                  // a probe that asks seldom takes longer, too
+				from = max(m.at-lately*(every/time.Second), s.From) // before that, none failed
 			}
 		}
 	}
 	sent, failed := m.requests(probe, from, m.at+time.Second)
-	for _, to := range []time.Duration{m.at + time.Second, m.at} { // it may just have begun, or be about to end
+	until, _ := m.succeeds(probe)
+	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} { // it may just have begun, or be about to end
 		if now, lost := m.requests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.at || lost == now) {
 			sent, failed = now, lost
 		}
 	}
-	until, _ := m.succeeds(probe)
 	if _, left := m.requests(probe, m.at-10*time.Second, until+time.Second); failed == 0 || left == 0 {
 		return "none fail"
 	}

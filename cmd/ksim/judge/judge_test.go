@@ -25,7 +25,8 @@ func init() { debug.SetGCPercent(400) }
 var (
 	trials = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
 	first  = flag.Int("first", 3, "the number of the first of them: it is its seed")
-	named  = flag.String("scenarios", "node-failure", "those of the library that are judged; all: all of them")
+	named  = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
+		"those of the library that are judged; all: all of them")
 )
 
 // The top line and NEXT are true: each sentence is compared with the true state of the cluster, now and later, in
@@ -52,7 +53,7 @@ func TestTheScreenIsTrue(t *testing.T) {
 
 // The same for the scenarios that ksim brings, each at random moments.
 //
-// All of them:  go test ./cmd/ksim/judge -run Library -scenarios all -timeout 2h
+// All of them:  KSIM_TESTS=all go test ./cmd/ksim/judge -run Library -scenarios all -timeout 2h
 func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 	thorough.Skip(t)
 	names := strings.Split(*named, ",")

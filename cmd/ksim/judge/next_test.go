@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/scenarios"
@@ -68,6 +69,9 @@ var nextClaims = slices.Concat([]claim{
 		n := len(slices.DeleteFunc(after.pods(), func(p *corev1.Pod) bool { return !after.runs(p) }))
 		said, _ := strconv.Atoi(words[0])
 		return wrongIf(n < said, fmt.Sprintf("%d run", n))
+	}},
+	{oneForm + `: the certificate of the API server has expired: .*$`, func(m *instant, words []string) string {
+		return m.turns(func(s *state) bool { return s.has(words[0], "expired certificate") })
 	}},
 	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails for good)$`,
 		func(*instant, []string) string { return "" }}, // the witness knows no volumes and no Jobs
@@ -163,7 +167,22 @@ var nextClaims = slices.Concat([]claim{
 	{`(?:is|are) not evicted: .*`, func(s *state, name string, _ []string) bool {
 		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
 	}},
+	{`(?:waits? for|cannot mount) (?:its volume|their volumes)`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.Spec.NodeName != "" && !s.runs(p) })
+	}},
+	{`cannot create pods`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.objects["replicasets"], func(o api.Object) bool {
+			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0 // ReplicaFailure is the only one
+		})
+	}},
+	{`(blocks? requests: .*|admits? requests again)`, func(s *state, name string, words []string) bool {
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.serves(p) } // the webhook has its name
+		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
+	}},
 	{`takes? a snapshot from the etcd leader`, func(s *state, name string, _ []string) bool { return s.member(name).Up }},
+	{`(?:is|are) ignored by members of another etcd cluster`, func(s *state, name string, _ []string) bool {
+		return slices.Contains(s.machines[name].Processes, "etcd") // the witness knows the ID of only one cluster
+	}},
 }), lasting([]predicate{
 	{`(?:has|have) an etcd leader again`, func(s *state, name string, _ []string) bool {
 		return s.etcd.Leader != "" && s.member(name).Up // whether it had lost it, only the member knows

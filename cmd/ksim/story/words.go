@@ -390,7 +390,7 @@ var faults = []faultKind{
 	{regexp.MustCompile(`^expired .*`),
 		"the {API server's certificate|API servers' certificates} on MACHINES {has|have} expired", ""},
 	{regexp.MustCompile(`^full\b.*`), "the disk of MACHINES is full", "DiskFull"},
-	{regexp.MustCompile(`^slow disk: (.*?)( each fsync)?$`), "an fsync on MACHINES takes $1", "DiskSlowed"},
+	{regexp.MustCompile(`^slow disk: (\S*)(?: each fsync)?(.*)`), "an fsync on MACHINES takes $1$2", "DiskSlowed"},
 	{regexp.MustCompile(`^slow .*`), "MACHINES has a $0", "LinkSlowed"},
 	{regexp.MustCompile(`^lossy .*`), "MACHINES has a $0", "LinkLossy"},
 	{regexp.MustCompile(`^wrong (clock: )?(.*)`), "the clock of MACHINES is wrong by $2", "ClockJumped"},
