@@ -140,9 +140,9 @@ func (r *record) follow(s *shot) *Spell {
 // slow is the longest time of a request that means that all is well. chosen: TCP's first repetition.
 const slow = time.Second
 
-// followOK looks at a request that went well. Where a part of them fails, several go well before the trouble is over;
-// it is when requests go by another rule, and when those have ended that the trouble held up. A request that was sent
-// after the first answer was not held up: however slow it is, requests succeed.
+// followOK looks at a request that went well. Where a part of them fails, several go well before the trouble is over.
+// It is over when requests go by another rule, and when the requests that it held up are answered. A request that was
+// sent after the first answer was not held up, however slow it is.
 func (r *record) followOK(s *shot) *Spell {
 	gap := s.at - r.sentOK
 	r.sentOK = s.at

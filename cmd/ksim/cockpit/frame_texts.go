@@ -68,19 +68,20 @@ func (f *frame) tellEffects() (forms []string) {
 		forms = append(forms, sentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
 	}
 	first := worst.Causes[0]
-	if len(causes) == 1 && strings.HasSuffix(first.What, ")") { // why it fails says more than one of its effects
+	if len(causes) == 1 && strings.HasPrefix(first.Fault, "failing ") && first.What != first.Brief {
+		// Why it fails says more than one of its effects.
 		forms = append(forms, sentence(first.What))
 	}
 	for _, effect := range brief {
 		forms = append(forms, sentence(strings.Join(briefly, ", and ")+": "+effect))
 	}
 	if len(causes) > 1 { // one of them alone does not explain it
-		forms = append(forms, sentence(worst.Explained()), sentence(brief[2]))
+		forms = append(forms, sentence(worst.Explained()), sentence(brief[0]), sentence(brief[2]))
 	}
 	return f.reassure(append(forms, sentence(first.Brief)))
 }
 
-// reassure adds a longer form that says so if the control plane is out of order and no application suffers.
+// reassure adds a form that ends with "Applications run on." if only the control plane is out of order.
 func (f *frame) reassure(forms []string) []string {
 	missed := func(t *story.Trouble) bool { return t.Rank == story.Users || t.Rank == story.Applications }
 	if f.effects[0].Rank != story.Everything || len(f.pods) == 0 || slices.ContainsFunc(f.effects, missed) {

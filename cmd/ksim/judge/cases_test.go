@@ -57,6 +57,13 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 			"All requests of users fail: the Service has no pods", ""},
 		{three, "kubectl set image deployment web web=nginx:nonsense; sleep 60; ssh worker-2 reboot", 85 * time.Second, 200,
 			"worker-2 is booting.*: .* of users fail", "after kubectl"},
+		{three, "kubectl delete deployment web --cascade=orphan; fault crash worker-1", 25 * time.Second, 200,
+			"worker-1 has been off since 0:1.: .* of users fail", "has no pods"},
+		{three, "fault slow-disk cp-1 20ms; ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /tmp/", time.Minute,
+			200, "The API server on cp-1 is not ready", "20ms:"},
+		{three, "fault slow-disk cp-1 cp-2 20s", 45 * time.Second, 200, "An fsync on cp-1 and cp-2 takes 20s: no", ""},
+		{three, "fault crash worker-1; fault isolate worker-2", 30 * time.Second, 200,
+			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* of users fail", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +ended`, "counts? as not ready|evicted by"},
 	} {

@@ -98,9 +98,9 @@ var conditionClaims = []claim{
 	}},
 	{`[Tt]he API server(?:'s|s') certificates? on ` + listForm + ` ha(?:s|ve) expired`,
 		func(m *instant, words []string) string { return m.wrong(words[0], "expired certificate") }},
-	{listForm + ` has a ((?:slow|lossy) link to [^,.:]*: [\d.]+ ?(?:ms more|s more|%))`,
+	{listForm + ` has a ((?:slow|lossy) link to \S+) \((.*?)\)`,
 		func(m *instant, words []string) string {
-			return m.wrong(words[0], words[1])
+			return m.wrong(words[0], words[1]+": "+words[2])
 		}},
 	{`[Tt]he clock (?:on|of) ` + listForm + ` is wrong by ([+-]\d+ s)`, func(m *instant, words []string) string {
 		return m.wrong(words[0], "wrong clock: "+words[1])

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"ksim/scenarios"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
@@ -18,21 +19,24 @@ import (
 // This file finds the faults behind an effect. It is not enough that a fault is on the same machine: a wrong clock does
 // not explain a lost quorum. If no fault is known to be the cause, none is named.
 
-// halts matches the faults with which nothing on a machine is of any use.
+// halts matches the faults that stop a whole machine.
 var halts = regexp.MustCompile(`^(off|booting|stands still|cut off from every)`)
 
 // symptom is something on a machine that does not work.
 type symptom struct {
 	machine string
-	program string // it cannot work while this is stopped or paused; "": there is no such program
+	program string // the program that must run for it; "": there is none
 	since   sim.Time
-	event   sim.EventID // with which it began; 0: none tells of it
+	event   sim.EventID // the event that began it; 0: it is unknown
 	from    string      // a regular expression for other faults that can lead to it; "": there are none
 }
 
-// blame returns the fault that explains a symptom; nil: none does. It tries these in turn: the fault that halts the
-// program, the one that the event goes back to or else an older one that can lead to it, and one that halts the
-// machine.
+// blame returns the fault that explains a symptom; nil: none does. It takes the first of these:
+//
+//  1. the symptom's program is stopped or paused;
+//  2. the trace leads from the symptom's event to a fault that still lasts;
+//  3. the trace leads to no fault, and the machine has just one older fault that can lead to the symptom;
+//  4. a fault stops the whole machine.
 func (d *diagnosis) blame(s symptom) *Trouble {
 	wrong := d.wrong(s.machine)
 	stops := func(fault string) bool { return fault == "stopped "+s.program || fault == "paused "+s.program }
@@ -49,22 +53,12 @@ func (d *diagnosis) blame(s symptom) *Trouble {
 	return cmp.Or(cause, d.fault(s.machine, only(wrong, halts.MatchString)))
 }
 
-// distinct returns each fault once, and leaves out nil.
-func distinct(faults ...*Trouble) (all []*Trouble) {
-	for _, f := range faults {
-		if f != nil && !slices.Contains(all, f) {
-			all = append(all, f)
-		}
-	}
-	return all
-}
-
 // jointly returns the faults behind several symptoms; nil: one of the symptoms has no known cause.
 func jointly(faults []*Trouble) []*Trouble {
 	if slices.Contains(faults, nil) {
 		return nil
 	}
-	return distinct(faults...)
+	return faults
 }
 
 // fault returns the trouble that tells of one of some faults of a machine; nil: there is none.
@@ -79,7 +73,7 @@ func (d *diagnosis) fault(machine string, faults []string) *Trouble {
 func (d *diagnosis) madeBy(act *sim.Event) *Trouble {
 	machine := strings.Split(act.Object+"/", "/")[1] // machine/cp-1, process/cp-1/etcd
 	return firstOf(d.faults, func(t *Trouble) bool {
-		return slices.Contains(t.Hosts, machine) && strings.Contains(faultOf(t.Fault).events, act.Reason)
+		return slices.Contains(t.Hosts, machine) && slices.Contains(strings.Fields(faultOf(t.Fault).events), act.Reason)
 	})
 }
 
@@ -132,19 +126,42 @@ func (d *diagnosis) ofMember(m *truth.Member) *Trouble {
 	}))
 }
 
-// ofServers returns the faults that keep the API servers on some machines from being ready.
-func (d *diagnosis) ofServers(machines []string) (all []*Trouble) {
+// ofServers returns the faults that keep the API servers on some machines from being ready. all: no other one is ready,
+// so a slow disk of any member of etcd may be the cause.
+func (d *diagnosis) ofServers(machines []string, all bool) (causes []*Trouble) {
 	for _, machine := range machines {
-		s := symptom{machine: machine, program: "kube-apiserver", since: d.At("api", machine, never).T,
-			from: `^(expired|shutting|slow disk)|` + d.etcdLinks()}
-		for _, object := range []string{"machine/" + machine, "process/" + machine + "/" + s.program} {
-			if e := d.latest(object, s.since, "DiskLost", "ProcessKilled"); e != nil && s.since.Sub(e.T) < sameAct {
-				s.event = e.Seq
+		s := symptom{machine: machine, program: "kube-apiserver", since: d.At("api", machine, never).T, from: "^shutting"}
+		ended := d.logged(s.since, func(e *sim.Event) bool {
+			return e.Reason == "Killing" && e.Object == "pod/kube-system/kube-apiserver-"+machine ||
+				e.Reason == "ProcessKilled" && e.Object == "process/"+machine+"/kube-apiserver" ||
+				e.Reason == "DiskLost" && e.Object == "machine/"+machine
+		})
+		if ended != nil && s.since.Sub(ended.T) < sameAct {
+			s.event = ended.Seq
+			causes = append(causes, d.blame(s))
+			continue
+		}
+		s.from += "|^expired|^slow disk|" + d.etcdLinks()
+		cause := d.blame(s)
+		for m := range each(d.run.After.Etcd.Members) {
+			if cause == nil && all {
+				cause = d.blame(symptom{machine: m.Machine, since: s.since, from: "^slow disk"})
 			}
 		}
-		all = append(all, d.blame(s))
+		causes = append(causes, cause)
 	}
-	return jointly(all)
+	return jointly(causes)
+}
+
+// ofRequests returns the faults behind the requests of a spell that have failed lately.
+func (d *diagnosis) ofRequests(s *scenarios.Spell) (causes []*Trouble) {
+	const lately = 10 * time.Second // chosen: each of a few machines gets some of the requests in that time
+	for at := max(d.run.Duration-lately, s.From); at < d.run.Duration+time.Second; at += time.Second {
+		if act, known := d.origin(s.Cause(at)); known && isFault(&act) {
+			causes = append(causes, d.madeBy(&act))
+		}
+	}
+	return causes
 }
 
 // notReady returns the event with which a node became NotReady; 0: it is Ready.
@@ -186,10 +203,17 @@ func (d *diagnosis) unwanted(service string) bool {
 		in, name = corev1.NamespaceDefault, service
 	}
 	s, there := d.run.History.Object(api.Services, in, name, d.now).(*corev1.Service)
-	return there && len(s.Spec.Selector) > 0 && !slices.ContainsFunc(d.run.Pods, func(p *PodLife) bool {
-		pod := d.run.History.Object(api.Pods, in, short(p.Name), max(p.Created, d.run.Start))
+	if !there || len(s.Spec.Selector) == 0 {
+		return false
+	}
+	selector := labels.SelectorFromSet(s.Spec.Selector)
+	return !slices.ContainsFunc(d.run.Pods, func(p *PodLife) bool {
 		wants := func(w Workload) bool { return p.of(&w) && w.Wanted > 0 }
-		return pod != nil && labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.GetLabels())) &&
-			(p.bare() || slices.ContainsFunc(d.run.After.Workloads, wants))
+		wanted := p.bare() || p.There() && !p.Left() || slices.ContainsFunc(d.run.After.Workloads, wants)
+		if !wanted || namespace(p.Name) != in {
+			return false
+		}
+		pod := d.run.History.Object(api.Pods, in, short(p.Name), max(p.Created, d.run.Start))
+		return pod != nil && selector.Matches(labels.Set(pod.GetLabels()))
 	})
 }

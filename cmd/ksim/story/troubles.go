@@ -83,7 +83,10 @@ func Troubles(run, further *Run, causes bool) (effects, faults []*Trouble) {
 	return d.effects, d.faults
 }
 
-func (d *diagnosis) add(t Trouble) { d.effects = append(d.effects, &t) }
+func (d *diagnosis) add(t Trouble) {
+	t.Causes = only(d.faults, func(f *Trouble) bool { return slices.Contains(t.Causes, f) }) // in their order
+	d.effects = append(d.effects, &t)
+}
 
 func (d *diagnosis) state(what, name string) string { return d.At(what, name, never).State }
 
@@ -112,7 +115,7 @@ func (d *diagnosis) controlPlane() {
 			return
 		}
 		if !m.Connected {
-			causes, about = distinct(append(causes, d.ofMember(m))...), "etcdmember/"+m.Name
+			causes, about = append(causes, d.ofMember(m)), "etcdmember/"+m.Name
 		}
 	}
 	writable := func(at sim.Time) bool {
@@ -132,14 +135,14 @@ func (d *diagnosis) controlPlane() {
 		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable),
-			Causes: d.ofServers(down)})
+			Causes: d.ofServers(down, true)})
 	case up < all:
 		spare := strings.Replace(fmt.Sprintf("can lose %d more", max(up-needed, 0)), " 0 ", " no ", 1)
 		d.add(Trouble{Rank: Cluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
 			Brief: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
 		d.add(Trouble{Rank: Cluster, What: "the API server on " + Names(down) + " is not ready; the others serve",
-			Causes: d.ofServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
+			Causes: d.ofServers(down, false), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
 
@@ -168,8 +171,8 @@ func (d *diagnosis) requests(answers bool) {
 			t.Why = "the Service has no pods"
 		case known && isTyped(&act):
 			t.Why = after(&act)
-		case known:
-			t.Causes = distinct(d.madeBy(&act))
+		default:
+			t.Causes = d.ofRequests(s)
 		}
 		d.add(t)
 	}
@@ -282,8 +285,9 @@ func (d *diagnosis) complete() (until time.Duration) {
 
 // leaders tells of components that nobody leads, or whose leader does not work.
 func (d *diagnosis) leaders() {
-	// Those that lead would talk to the API server beside them.
-	expired := firstOf(d.faults, func(t *Trouble) bool { return strings.HasPrefix(t.Fault, "expired ") })
+	expired := firstOf(d.faults, func(t *Trouble) bool { // each instance uses the API server on its own machine
+		return strings.HasPrefix(t.Fault, "expired ") && len(t.Hosts) >= len(d.Those("api", "ready"))
+	})
 	for _, c := range [][2]string{{"kube-controller-manager", "pods that die are not replaced"},
 		{"kube-scheduler", "new pods get no node"}} {
 		idle := regexp.MustCompile("paused " + c[0] + "|stands still|cut off from every")
@@ -297,7 +301,7 @@ func (d *diagnosis) leaders() {
 				causes = append(causes, d.blame(symptom{machine: machine, program: c[0]}))
 			}
 			d.add(Trouble{Rank: Cluster, What: c[1], Why: "no " + properName(c[0]) + " is active",
-				Causes: distinct(causes...),
+				Causes: causes,
 				Object: "lease/kube-system/" + c[0], Until: d.when(func(at sim.Time) bool {
 					next := d.further.At("leader", c[0], at).State
 					return next != "" && next != now
@@ -414,18 +418,32 @@ func (d *diagnosis) addFaults(faults groups[string]) {
 
 // failure returns why a member of etcd does not start; "": that is not known.
 func (d *diagnosis) failure(member string) string {
+	e := d.logged(d.now, func(e *sim.Event) bool { return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member })
+	switch {
+	case e == nil:
+		return ""
+	case e.Name != "":
+		return ": " + e.Name + " is missing"
+	}
+	return ": " + e.Message
+}
+
+// logged returns the last event that fits shortly before a time, also if the story does not tell it; nil: there is
+// none.
+func (d *diagnosis) logged(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
 	const lately = 10_000 // events. chosen: a few minutes, in which a container that crashes is started again
 	log := d.run.Log
-	now := sort.Search(log.Len(), func(i int) bool { return log.Event(sim.EventID(i+1)).T > d.now })
-	for id := now; id > max(now-lately, 0); id-- {
-		if e := log.Event(sim.EventID(id)); e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member {
-			if e.Name != "" {
-				return ": " + e.Name + " is missing"
-			}
-			return ": " + e.Message
+	if log == nil {
+		return nil
+	}
+	last := sort.Search(log.Len(), func(i int) bool { return log.Event(sim.EventID(i+1)).T > until })
+	var e sim.Event
+	for id := last; id > max(last-lately, 0); id-- {
+		if e = log.Event(sim.EventID(id)); fits(&e) {
+			return &e
 		}
 	}
-	return ""
+	return nil
 }
 
 func (s *States) podsOf(w *Workload) []*PodLife {

@@ -385,14 +385,14 @@ var faults = []faultKind{
 	{regexp.MustCompile(`^stands .*`), "MACHINES {is|are} paused", "MachinePaused"},
 	{regexp.MustCompile(`^paused (.*)`), "$1 on MACHINES is paused", "ProcessPaused"},
 	{regexp.MustCompile(`^stopped (.*)`), "$1 on MACHINES is stopped", ""},
-	{regexp.MustCompile(`^failing ([^:]*): (.+)`), "$1 on MACHINES does not start ($2)", "DiskLost"},
-	{regexp.MustCompile(`^failing ([^:]*).*`), "$1 on MACHINES does not run", "DiskLost"},
+	{regexp.MustCompile(`^failing ([^:]*): (.+)`), "$1 on MACHINES does not start ($2)", ""},
+	{regexp.MustCompile(`^failing ([^:]*).*`), "$1 on MACHINES does not run", ""},
 	{regexp.MustCompile(`^expired .*`),
 		"the {API server's certificate|API servers' certificates} on MACHINES {has|have} expired", ""},
 	{regexp.MustCompile(`^full\b.*`), "the disk of MACHINES is full", "DiskFull"},
 	{regexp.MustCompile(`^slow disk: (\S*)(?: each fsync)?(.*)`), "an fsync on MACHINES takes $1$2", "DiskSlowed"},
-	{regexp.MustCompile(`^slow .*`), "MACHINES has a $0", "LinkSlowed"},
-	{regexp.MustCompile(`^lossy .*`), "MACHINES has a $0", "LinkLossy"},
+	{regexp.MustCompile(`^(slow [^:]*): (.*)`), "MACHINES has a $1 ($2)", "LinkSlowed"},
+	{regexp.MustCompile(`^(lossy [^:]*): (.*)`), "MACHINES has a $1 ($2)", "LinkLossy"},
 	{regexp.MustCompile(`^wrong (clock: )?(.*)`), "the clock of MACHINES is wrong by $2", "ClockJumped"},
 	{regexp.MustCompile(`.*`), "MACHINES $0", "NetworkPartitioned"}, // hears nothing from, sends nothing to
 }
