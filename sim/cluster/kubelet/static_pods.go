@@ -3,7 +3,6 @@ package kubelet
 import (
 	"crypto/md5"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -239,8 +238,8 @@ func needsAPI(pod *corev1.Pod) string {
 func (f *fileSource) defaults(pod *corev1.Pod, file string) {
 	node := f.kl.config.nodeName
 	if pod.UID == "" {
-		text, err := json.Marshal(pod)
-		sim.Assert(err == nil, "a pod has a JSON form: %v", err)
+		text, err := pod.Marshal()
+		sim.Assert(err == nil, "a pod can be encoded: %v", err)
 		sum := md5.Sum(append([]byte("host:"+node+"\nfile:"+file+"\n"), text...))
 		pod.UID = types.UID(hex.EncodeToString(sum[:]))
 	}
