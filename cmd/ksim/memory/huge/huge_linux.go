@@ -23,8 +23,9 @@ func init() {
 	if percent != "" || limit != "" || !waitsToBeAsked() { // a user who has set the collector is left alone
 		return
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // so large a piece would start a collection of its own
-	var piece strings.Builder                        // which does not wipe its memory, as make does when some of it was used before
+	// So large a piece would start a collection of its own.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	var piece strings.Builder // which does not wipe its memory, as make does when some of it was used before
 	piece.Grow(Size)
 	start := unsafe.StringData(piece.String())
 	_ = syscall.Madvise(unsafe.Slice(start, Size), advice) // if the kernel will not, nothing is lost
