@@ -409,7 +409,7 @@ func (s *Server) fatal(what string, err error) {
 	if file := (*fs.PathError)(nil); errors.As(err, &file) && errors.Is(err, hardware.ErrNotExist) {
 		failed.Name = file.Path
 	}
-	if errors.Is(err, hardware.ErrNoSpace) { // and not whatever made it write
+	if errors.Is(err, hardware.ErrNoSpace) { // the full disk is the cause, not the request that needed the write
 		_, _, failed.Cause = s.process.Machine().Disk().FullSince()
 	}
 	s.kernel.Because(s.scope.Emit(failed))

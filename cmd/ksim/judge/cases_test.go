@@ -64,6 +64,9 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		{three, "fault slow-disk cp-1 cp-2 20s", 45 * time.Second, 200, "An fsync on cp-1 and cp-2 takes 20s: no", ""},
 		{three, "fault crash worker-1; fault isolate worker-2", 30 * time.Second, 200,
 			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* of users fail", ""},
+		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; sleep 10; fault kill etcd@cp-2", 3 * time.Minute, 200,
+			`server.crt is missing\): .*cp-2 is NotReady`, ""},
+		{three, "fault slow-disk cp-2 500ms", 30 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +ended`, "counts? as not ready|evicted by"},
 	} {

@@ -73,7 +73,9 @@ func (d *diagnosis) fault(machine string, faults []string) *Trouble {
 func (d *diagnosis) madeBy(act *sim.Event) *Trouble {
 	machine := strings.Split(act.Object+"/", "/")[1] // machine/cp-1, process/cp-1/etcd
 	return firstOf(d.faults, func(t *Trouble) bool {
-		return slices.Contains(t.Hosts, machine) && slices.Contains(strings.Fields(faultOf(t.Fault).events), act.Reason)
+		staysDown := strings.HasPrefix(t.Fault, failingEtcd) && act.Object == "process/"+machine+"/etcd" // after a kill
+		return slices.Contains(t.Hosts, machine) &&
+			(staysDown || slices.Contains(strings.Fields(faultOf(t.Fault).events), act.Reason))
 	})
 }
 
@@ -126,9 +128,9 @@ func (d *diagnosis) ofMember(m *truth.Member) *Trouble {
 	}))
 }
 
-// ofServers returns the faults that keep the API servers on some machines from being ready. all: no other one is ready,
-// so a slow disk of any member of etcd may be the cause.
-func (d *diagnosis) ofServers(machines []string, all bool) (causes []*Trouble) {
+// ofServers returns the faults that keep the API servers on some machines from being ready. A slow disk of any member
+// of etcd can do that.
+func (d *diagnosis) ofServers(machines []string) (causes []*Trouble) {
 	for _, machine := range machines {
 		s := symptom{machine: machine, program: "kube-apiserver", since: d.At("api", machine, never).T, from: "^shutting"}
 		ended := d.logged(s.since, func(e *sim.Event) bool {
@@ -144,7 +146,7 @@ func (d *diagnosis) ofServers(machines []string, all bool) (causes []*Trouble) {
 		s.from += "|^expired|^slow disk|" + d.etcdLinks()
 		cause := d.blame(s)
 		for m := range each(d.run.After.Etcd.Members) {
-			if cause == nil && all {
+			if cause == nil {
 				cause = d.blame(symptom{machine: m.Machine, since: s.since, from: "^slow disk"})
 			}
 		}

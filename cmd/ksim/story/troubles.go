@@ -135,14 +135,14 @@ func (d *diagnosis) controlPlane() {
 		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable),
-			Causes: d.ofServers(down, true)})
+			Causes: d.ofServers(down)})
 	case up < all:
 		spare := strings.Replace(fmt.Sprintf("can lose %d more", max(up-needed, 0)), " 0 ", " no ", 1)
 		d.add(Trouble{Rank: Cluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
 			Brief: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
 		d.add(Trouble{Rank: Cluster, What: "the API server on " + Names(down) + " is not ready; the others serve",
-			Causes: d.ofServers(down, false), Object: "pod/kube-system/kube-apiserver-" + down[0]})
+			Causes: d.ofServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
 
@@ -428,8 +428,7 @@ func (d *diagnosis) failure(member string) string {
 	return ": " + e.Message
 }
 
-// logged returns the last event that fits shortly before a time, also if the story does not tell it; nil: there is
-// none.
+// logged returns the last matching event shortly before a time, even one that the story omits; nil: there is none.
 func (d *diagnosis) logged(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
 	const lately = 10_000 // events. chosen: a few minutes, in which a container that crashes is started again
 	log := d.run.Log
