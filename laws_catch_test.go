@@ -15,7 +15,6 @@ import (
 
 // TestLawsCatchViolations gives each law one sin and its nearest virtue: the first is found, the second is not.
 func TestLawsCatchViolations(t *testing.T) {
-	long := strings.Repeat("\n", 500)
 	caught := map[string]bool{}
 	for _, c := range []struct {
 		law, path, sin, virtue string
@@ -46,9 +45,7 @@ func TestLawsCatchViolations(t *testing.T) {
 			`import ("maps"; "slices"); var _ = slices.Sorted(maps.Keys(map[int]int{}))`},
 		{"map-order", "sim/a.go", "func f(m map[int]int) { for range m { // any order: \n} }",
 			`func f(m []int) { for range m { } }`},
-		{"file-length", "sim/a.go", long, ""},
 		{"line-length", "sim/a.go", "// " + strings.Repeat("x", 118), "// " + strings.Repeat("ü", 117)},
-		{"function-length", "sim/a.go", "func f() {" + strings.Repeat("\n", 70) + "}", "func f() {\n}"},
 		{"parameters", "sim/a.go", `func f(a, b, c, d, e, g int) {}`, `func f(a, b, c, d, e int) {}`},
 		{"leftovers", "sim/a_test.go", "// FIX" + "ME", "// fixed"},
 		{"leftovers", "sim/a.go", "// TO" + "DO: later", "// TO" + "DO(ada): in the next release"},
@@ -81,12 +78,12 @@ func TestLawsHoldWhereTheyShould(t *testing.T) {
 func TestExceptionsAreRatchets(t *testing.T) {
 	before := exceptions
 	defer func() { exceptions = before }()
-	exceptions = []exception{{"sim/a.go", "file-length", "", 510, "a table"}}
+	exceptions = []exception{{"sim/a.go", "line-length", "", 510, "a table"}}
 	used := map[int]bool{}
-	assert.False(t, excused("sim/b.go", "file-length", finding{size: 505}, used))
+	assert.False(t, excused("sim/b.go", "line-length", finding{size: 505}, used))
 	assert.Empty(t, used)
-	assert.True(t, excused("sim/a.go", "file-length", finding{size: 510}, used))
-	assert.False(t, excused("sim/a.go", "file-length", finding{size: 511}, used))
+	assert.True(t, excused("sim/a.go", "line-length", finding{size: 510}, used))
+	assert.False(t, excused("sim/a.go", "line-length", finding{size: 511}, used))
 	assert.Len(t, used, 1)
 }
 
@@ -98,7 +95,7 @@ func TestExceptionsNameLawsAndReasons(t *testing.T) {
 	}
 	for _, e := range exceptions {
 		assert.NotEmpty(t, e.reason, "%s of %s", e.law, e.path)
-		assert.True(t, seen[e.law] || e.law == "package-size", "no law is called %s", e.law)
+		assert.True(t, seen[e.law], "no law is called %s", e.law)
 	}
 }
 

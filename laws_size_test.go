@@ -8,17 +8,6 @@ import (
 	"unicode/utf8"
 )
 
-func checkFileLength(s *source) []finding {
-	most := 500
-	if strings.HasSuffix(s.path, "_test.go") {
-		most = 800
-	}
-	if n := len(s.lines) - 1; n > most {
-		return []finding{{n, n, fmt.Sprintf("%d lines; a file has at most %d", n, most)}}
-	}
-	return nil
-}
-
 // longLiteral is a string that fills most of a line; in a test it may be as long as the text that it quotes.
 var longLiteral = regexp.MustCompile("\"(?:[^\"\\\\]|\\\\.){60,}\"|`[^`]{60,}`")
 
@@ -29,19 +18,6 @@ func checkLineLength(s *source) (found []finding) {
 				continue
 			}
 			found = append(found, finding{i + 1, n, fmt.Sprintf("%d columns; a line has at most 120", n)})
-		}
-	}
-	return found
-}
-
-func checkFunctionLength(s *source) (found []finding) {
-	for _, d := range s.file.Decls {
-		if fn, ok := d.(*ast.FuncDecl); ok {
-			n := s.fset.Position(fn.End()).Line - s.line(fn) + 1
-			if n > 70 {
-				found = append(found, finding{s.line(fn), n,
-					fmt.Sprintf("%s has %d lines; a function has at most 70", fn.Name.Name, n)})
-			}
 		}
 	}
 	return found

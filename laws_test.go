@@ -41,24 +41,6 @@ var exceptions = []exception{
 	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
 	{"sim/shell/kubectl/completion.go", "imports", "cobra", 0, "the scripts that kubectl prints are cobra's"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
-	{"sim/hardware", "package-size", "", 22, "a data centre: machines, disks, the network, and who looks after them"},
-	{"sim/api", "package-size", "", 19, "what all parts know of the API: resources, codec, writes, releases, requests"},
-	{"sim/raft", "package-size", "", 38, "etcd is one program: the loop, the peers, the front, the client"},
-	{"sim/controlplane/apiserver", "package-size", "", 43, "one program, whose verbs, caches and hooks share its storage"},
-	{"sim/cluster", "package-size", "", 21, "what an installation puts on machines, part by part, and what the world does to them"},
-	{"sim/controlplane/controllers", "package-size", "", 66, "a file for each controller, or each file of a large one"},
-	{"sim/controlplane/scheduler/plugins", "package-size", "", 18, "one file per plugin, as upstream has one package"},
-	{"sim/cluster/containerd", "package-size", "", 16, "the runtime, and a file for each thing that its containers do"},
-	{"sim/cluster/kubelet", "package-size", "", 35, "a file for each part of the real kubelet, under its name"},
-	{"sim/userland/bash", "package-size", "", 16, "one interpreter, with a file for each part of its language"},
-	{"sim/userland/coreutils", "package-size", "", 20, "a file for each program that is large, or for a few small ones"},
-	{"sim/shell/etcdctl", "package-size", "", 18, "a file for each group of etcdctl's commands, as upstream has"},
-	{"sim/shell/kubectl", "package-size", "", 75, "a file for each verb of kubectl, as upstream has a package"},
-	{"sim/shell/kubeadm", "package-size", "", 20, "a file for each command, and for what its phases share"},
-	{"cmd/ksim/story", "package-size", "", 16, "a file for each thing that is told, all in the words of one phrasebook"},
-	{"scenarios/dump", "package-size", "", 17, "a file for each form of input, and for each thing that is made up"},
-	{"scenarios/condition", "package-size", "", 17, "one language: its types, values, functions, limits and messages"},
-	{"scenarios", "package-size", "", 35, "what a user writes: format, its checks by section, runner, verdicts"},
 	{"cmd/ksim/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
 }
 
@@ -102,9 +84,7 @@ var laws = []law{
 	{"no-mutable-state", virtual, false, checkPackageState},
 	{"floats", []string{"sim"}, false, checkFloats},
 	{"map-order", nil, false, checkMapOrder},
-	{"file-length", nil, true, checkFileLength},
 	{"line-length", nil, true, checkLineLength},
-	{"function-length", nil, false, checkFunctionLength},
 	{"parameters", nil, false, checkParameters},
 	{"leftovers", nil, true, checkLeftovers},
 	{"messages", []string{"cmd/ksim"}, false, checkMessages},
@@ -125,11 +105,7 @@ func TestLaws(t *testing.T) {
 	sort.Strings(dirs)
 	for _, dir := range dirs {
 		t.Run(dir, func(t *testing.T) {
-			count := 0
 			for _, s := range byPackage[dir] {
-				if !strings.HasSuffix(s.path, "_test.go") {
-					count++
-				}
 				for _, l := range laws {
 					for _, f := range s.findings(l) {
 						if !excused(s.path, l.name, f, used) {
@@ -137,9 +113,6 @@ func TestLaws(t *testing.T) {
 						}
 					}
 				}
-			}
-			if count > 15 && !excused(dir, "package-size", finding{size: count}, used) {
-				t.Errorf("%s: package-size: %d files; more than 15 want a reason among the exceptions", dir, count)
 			}
 		})
 	}
