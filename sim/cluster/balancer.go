@@ -51,7 +51,7 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 	for _, other := range c.core {
 		if other.Role == spec.RoleControlPlane {
 			config.Servers = append(config.Servers, balancer.ServerConfig{Name: other.Name,
-				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort)})
+				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort), FailTimeout: lb.FailTimeout})
 		}
 	}
 	return config

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -29,9 +30,11 @@ func (c *Cluster) installKeepalived(h *host) {
 	lb := c.spec.LoadBalancer
 	place := slices.Index(c.hosts, h) - slices.IndexFunc(c.hosts, func(o *host) bool { return o.Role == h.Role })
 	config := &keepalived.Config{Name: "VI_1", Master: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
-		Priority: 100 - 10*place, AdvertInt: time.Second, NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
+		Priority: max(lb.FirstPriority()-10*place, 1), AdvertInt: cmp.Or(lb.AdvertInt, time.Second),
+		NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
 	if lb.Kind == spec.Keepalived {
-		config.Priority = 101 - min(place, 1) // kubeadm's ha-considerations.md: closer together than the weight
+		// As in kubeadm's ha-considerations.md, the priorities differ by less than the script's weight.
+		config.Priority = lb.FirstPriority() - min(place, 1)
 		config.Scripts = []keepalived.Script{{Name: "check_apiserver", Command: checkScriptPath,
 			Interval: lb.Script.Interval, Fall: lb.Script.Fall, Rise: lb.Script.Rise, Weight: lb.Script.Weight}}
 		h.write(checkScriptPath, []byte(c.checkScript()))

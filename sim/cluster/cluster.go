@@ -49,6 +49,8 @@ type host struct {
 	list    []truth.Container   // as observers last saw them,
 	listed  uint64              // after so many changes of the runtime
 	expired bool                // the certificate of its API server
+
+	startLimit int // StartLimitBurst of its units; 0: systemd's default
 }
 
 // New builds the machines of a spec, installs what their roles need, and powers them on: the whole cluster on one page.
@@ -110,7 +112,7 @@ const (
 
 // addHost builds a machine with its operating system.
 func (c *Cluster) addHost(m spec.Machine) *host {
-	h := &host{Machine: m}
+	h := &host{Machine: m, startLimit: c.spec.StartLimit}
 	h.machine = c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, Fsync: c.spec.Fsync,
 		FsyncP99: c.spec.FsyncP99, BootMin: bootMin, BootMax: bootMax, Hidden: m.Name == spec.ExaminerName})
 	for i := range c.spec.Workers {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"sort"
 	"strings"
@@ -42,6 +43,9 @@ func (h *host) packaged(name string, text []byte, program string) {
 
 // service writes a unit file and enables it.
 func (h *host) service(name string, text []byte) {
+	if h.startLimit > 0 {
+		text = bytes.Replace(text, []byte("[Unit]\n"), fmt.Appendf(nil, "[Unit]\nStartLimitBurst=%d\n", h.startLimit), 1)
+	}
 	h.write(systemd.UnitDir+"/"+name+".service", text)
 	_ = h.init.Enable(name) // cannot fail: the file is ours and just written
 }

@@ -275,6 +275,14 @@ func CheckFlags(argv []string) (notModelled []string, err error) {
 	return c.unmodelled, nil
 }
 
+// FlagSet returns the flags of etcd that ksim models, with their defaults, and the names of the real flags that it
+// accepts without effect.
+func FlagSet() (modelled *pflag.FlagSet, accepted []string) {
+	modelled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
+	new(Config).define(modelled, new(rawFlags))
+	return modelled, slices.Clone(acceptedFlags)
+}
+
 // acceptedFlags are real flags of etcd 3.1 to 3.6 that change nothing here: transport security between members,
 // logging, profiling, proxies and discovery.
 var acceptedFlags = strings.Fields(`

@@ -24,7 +24,10 @@ type Config struct {
 }
 
 // ServerConfig is one server line.
-type ServerConfig struct{ Name, Address string }
+type ServerConfig struct {
+	Name, Address string
+	FailTimeout   time.Duration // nginx's fail_timeout; 0: its default
+}
 
 // Text writes the configuration as the file of a kubeadm cluster's load balancer
 // (kubernetes/kubeadm docs/ha-considerations.md).
@@ -137,7 +140,7 @@ func (c *Config) line(words []string) (err error) {
 		if len(words) < 3 {
 			return fmt.Errorf("'server' expects <name> and <addr>[:<port>] as arguments")
 		}
-		c.Servers = append(c.Servers, ServerConfig{words[1], words[2]})
+		c.Servers = append(c.Servers, ServerConfig{Name: words[1], Address: words[2]})
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func newSite(t *testing.T) *site {
 	s.startServer(1)
 	config := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: time.Hour, CheckTimeout: 10 * time.Second,
 		Retries: 1, Redispatch: true, CheckPath: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
-		Servers: []ServerConfig{{"cp-1", "cp-1:6443"}, {"cp-2", "cp-2:6443"}}}
+		Servers: []ServerConfig{{Name: "cp-1", Address: "cp-1:6443"}, {Name: "cp-2", Address: "cp-2:6443"}}}
 	require.NoError(t, s.dc.Machine("lb-1").Disk().WriteFile(HAProxyPath, []byte(config.Text())))
 	s.balancer = s.dc.Machine("lb-1").Start("haproxy", func(p *hardware.Process) {
 		HAProxy(p, []string{"-f", HAProxyPath})
@@ -100,7 +100,7 @@ func (s *site) states() []string {
 
 func TestNginxReadsItsFileAndNamesWhatItDoesNotModel(t *testing.T) {
 	want := &Config{Port: 6443, Local: true, LeastConn: true, ConnectTimeout: time.Second, IdleTimeout: 10 * time.Minute,
-		Servers: []ServerConfig{{Address: "10.0.0.11:6443"}, {Address: "10.0.0.12:6443"}}}
+		Servers: []ServerConfig{{Address: "10.0.0.11:6443"}, {Address: "10.0.0.12:6443", FailTimeout: 30 * time.Second}}}
 	got, err := parseNginx([]byte(want.NginxText()))
 	require.NoError(t, err)
 	require.Equal(t, want, got)
@@ -156,7 +156,7 @@ func TestConfigurationFileIsReadAsItWasWritten(t *testing.T) {
 	want := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: 35 * time.Second,
 		CheckTimeout: 10 * time.Second,
 		Retries:      1, Redispatch: true, CheckPath: "/readyz", Inter: 1500 * time.Millisecond, Fall: 4, Rise: 1,
-		Servers: []ServerConfig{{"cp-1", "10.0.0.11:6443"}}}
+		Servers: []ServerConfig{{Name: "cp-1", Address: "10.0.0.11:6443"}}}
 	got, err := Parse(want.Text())
 	require.NoError(t, err)
 	require.Equal(t, want, got)

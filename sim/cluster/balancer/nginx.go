@@ -11,21 +11,25 @@ import (
 
 // Models nginx as the TCP proxy that kubespray puts on each worker (ngx_stream_upstream_module and
 // ngx_stream_proxy_module, nginx 1.27; kubespray's nginx.conf.j2, v2.28). It has no health checks: a server is skipped
-// for 10 s after a connection to it has failed. Leaves out: parameters of servers, HTTP, several worker processes;
-// kubespray runs it as a static pod, ksim as a service.
+// for its fail_timeout after a connection to it has failed. Leaves out: other parameters of servers, HTTP, several
+// worker processes; kubespray runs it as a static pod, ksim as a service.
 
 // NginxPath is nginx's configuration file.
 const NginxPath = "/etc/nginx/nginx.conf"
 
-// failTimeout is the default of fail_timeout; max_fails is 1.
-const failTimeout = 10 * time.Second
+// DefaultFailTimeout is nginx's default of fail_timeout; max_fails is 1.
+const DefaultFailTimeout = 10 * time.Second
 
 // NginxText writes the configuration as nginx.conf.
 func (c *Config) NginxText() string {
 	var b strings.Builder
 	b.WriteString("events {}\n\nstream {\n  upstream kube_apiserver {\n    least_conn;\n")
 	for _, s := range c.Servers {
-		fmt.Fprintf(&b, "    server %s;\n", s.Address)
+		parameter := ""
+		if s.FailTimeout > 0 {
+			parameter = " fail_timeout=" + short(s.FailTimeout)
+		}
+		fmt.Fprintf(&b, "    server %s%s;\n", s.Address, parameter)
 	}
 	fmt.Fprintf(&b, "  }\n\n  server {\n    listen %s:%d;\n    proxy_pass kube_apiserver;\n    proxy_timeout %s;\n"+
 		"    proxy_connect_timeout %s;\n  }\n}\n", loopback, c.Port, short(c.IdleTimeout), short(c.ConnectTimeout))
@@ -53,6 +57,10 @@ func parseNginx(text []byte) (*Config, error) {
 
 func (c *Config) directive(line string) (err error) {
 	name, value, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
+	if address, timeout, found := strings.Cut(value, " fail_timeout="); found && name == "server" &&
+		!strings.Contains(address+timeout, " ") {
+		return c.serverWithTimeout(address, timeout)
+	}
 	if strings.Contains(value, " ") {
 		return fmt.Errorf("ksim does not model the parameters of %q", line)
 	}
@@ -77,9 +85,26 @@ func (c *Config) directive(line string) (err error) {
 	return err
 }
 
+// serverWithTimeout adds a server that has the parameter fail_timeout.
+func (c *Config) serverWithTimeout(address, timeout string) error {
+	if strings.Trim(timeout, "0123456789") == "" {
+		timeout += "s" // a bare number is seconds
+	}
+	d, err := duration(timeout)
+	if err != nil {
+		return err
+	}
+	if d == 0 {
+		return errors.New("ksim does not model fail_timeout=0")
+	}
+	c.Servers = append(c.Servers, ServerConfig{Address: address, FailTimeout: d})
+	return nil
+}
+
 // Nginx runs nginx. Exit status 1: a bad configuration or a port in use.
 func Nginx(p *hardware.Process, _ []string) {
-	if _, err := startLocal(p, NginxPath, parseNginx, policy{skip: failTimeout, how: "ConnectionFailed"}); err != nil {
+	how := policy{skip: DefaultFailTimeout, how: "ConnectionFailed"}
+	if _, err := startLocal(p, NginxPath, parseNginx, how); err != nil {
 		p.Exit(1, "nginx: [emerg] "+err.Error())
 	}
 }
@@ -112,8 +137,8 @@ func (s *server) dialled(err error) {
 	if b.skip == 0 || len(b.servers) == 1 {
 		return
 	}
-	s.retry = b.process.Scope().Now().Add(b.skip)
+	s.retry = b.process.Scope().Now().Add(s.skipFor)
 	if s.up != (err == nil) {
-		s.change(err, "fail_timeout "+short(b.skip))
+		s.change(err, "fail_timeout "+short(s.skipFor))
 	}
 }

@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -36,9 +37,10 @@ type server struct {
 	address  string
 	up       bool
 	sessions int
-	retry    sim.Time    // with policy.skip: when it is tried again though it is down
-	told     sim.EventID // the event of its last change between up and down
-	streak   int         // of checks that contradict up
+	skipFor  time.Duration // with policy.skip: how long a failed connection takes it out
+	retry    sim.Time      // with policy.skip: when it is tried again though it is down
+	told     sim.EventID   // the event of its last change between up and down
+	streak   int           // of checks that contradict up
 	check    *hardware.Transport
 	began    sim.Time // the last check
 	ended    sim.Time
@@ -48,7 +50,8 @@ func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
 	b := &balancer{policy: policy, process: p, config: config}
 	for _, s := range config.Servers {
 		// A server counts as UP until its checks have failed (configuration manual, "check").
-		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true})
+		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true,
+			skipFor: cmp.Or(s.FailTimeout, policy.skip)})
 	}
 	p.Publish(b)
 	p.Needs(b.silence)
@@ -210,7 +213,7 @@ func (b *balancer) pick(avoid *server) *server {
 	if b.next = slices.Index(b.servers, best); !b.sticky {
 		b.next++
 	}
-	best.retry = b.process.Scope().Now().Add(b.skip)
+	best.retry = b.process.Scope().Now().Add(best.skipFor)
 	return best
 }
 

@@ -43,21 +43,36 @@ const (
 
 // LoadBalancer stands between the clients and the API servers.
 type LoadBalancer struct {
-	Kind       Kind
-	On         Placement
-	Script     Script // of Keepalived
-	Lease      Lease  // of KubeVIP
-	Balance    bool   // kube-vip spreads the connections over all API servers
-	Check      string // /healthz | /readyz | /livez | tcp
-	Inter      time.Duration
-	Fall, Rise int
-	Timeout    time.Duration // of idle connections, client and server
-	Count      int           // of machines, with OnMachines; 0 is 1
-	NoPreempt  bool          // the address stays where it is when the first machine returns
-	Zones      []string      // of these machines, in turn; none: they stand in no zone
-	Proxy      string        // the program on each node, with PerNode: nginx | haproxy | k3s-agent
-	TTL        time.Duration // of the record, with DNS
-	Hairpin    Hairpin       // of a cloud
+	Kind        Kind
+	On          Placement
+	Script      Script // of Keepalived
+	Lease       Lease  // of KubeVIP
+	Balance     bool   // kube-vip spreads the connections over all API servers
+	Check       string // /healthz | /readyz | /livez | tcp
+	Inter       time.Duration
+	Fall, Rise  int
+	Timeout     time.Duration // of idle connections, client and server
+	Count       int           // of machines, with OnMachines; 0 is 1
+	NoPreempt   bool          // the address stays where it is when the first machine returns
+	AdvertInt   time.Duration // between keepalived's VRRP advertisements; 0: one second
+	Priority    int           // keepalived's priority on the first machine; 0: see FirstPriority
+	Zones       []string      // of these machines, in turn; none: they stand in no zone
+	Proxy       string        // the program on each node, with PerNode: nginx | haproxy | k3s-agent
+	FailTimeout time.Duration // how long nginx skips a server after a failed connection; 0: its default
+	TTL         time.Duration // of the record, with DNS
+	Hairpin     Hairpin       // of a cloud
+}
+
+// FirstPriority returns keepalived's priority on the first machine, which is the highest. The default is 100, or 101
+// with a check script, as in kubeadm's ha-considerations.md.
+func (lb *LoadBalancer) FirstPriority() int {
+	switch {
+	case lb.Priority > 0:
+		return lb.Priority
+	case lb.Kind == Keepalived:
+		return 101
+	}
+	return 100
 }
 
 // Script says how keepalived runs its check script, in the words of vrrp_script.

@@ -47,6 +47,7 @@ type Cluster struct {
 	Load          Load
 	Age           time.Duration     // how long before the machines are switched on the certificates were made
 	Flags         map[string][]Flag // by component, in the order of the file
+	StartLimit    int               // StartLimitBurst of the installed systemd units; 0: systemd's default
 	Restored      *Restored         // nil: a new cluster
 }
 
