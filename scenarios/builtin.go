@@ -55,7 +55,7 @@ func Builtin(name string) (Source, error) {
 			continue
 		}
 		data, err := embedded.ReadFile(theme + "/" + name + ".yaml")
-		return Source{Name: name + ".yaml", Data: data}, err
+		return Source{Name: name + ".yaml", Data: data, Builtin: true}, err
 	}
 	return Source{}, fmt.Errorf("no scenario %q%s; there are: %s", name, source.Suggest(name, Builtins()),
 		strings.Join(Builtins(), ", "))

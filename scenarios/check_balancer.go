@@ -54,7 +54,7 @@ func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 	case "k3s":
 		return &spec.LoadBalancer{Proxy: "k3s-agent"}, "proxy"
 	}
-	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout"
+	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout failTimeout"
 }
 
 // haproxyDefaults is balancerDefaults for haproxy, with or without keepalived's check script.
@@ -62,7 +62,7 @@ func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, 
 	// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
 	lb = &spec.LoadBalancer{On: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Timeout: time.Hour, Count: 1}
-	settings = "on check inter fall rise timeout nopreempt"
+	settings = "on check inter fall rise timeout nopreempt advertInt priority"
 	if kind == spec.Keepalived {
 		lb.On, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
 	}
@@ -96,14 +96,13 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	lb.Timeout, lb.NoPreempt = or(b.Timeout, lb.Timeout), or(b.Nopreempt, false)
 	lb.Count, lb.Zones = min(or(b.Count, lb.Count), maxBalancers), b.Zones
 	lb.TTL, lb.Hairpin = or(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
+	lb.FailTimeout = c.wholeSeconds(b.FailTimeout, "failTimeout", 0)
 	s.LoadBalancer = lb
 	if kind.Cloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
 		c.Problems.At(cmp.Or(c.Place(&b.Hairpin), c.Place(b)), "the only control plane node would never reach its own "+
 			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")
 	}
-	if b.Nopreempt != nil && lb.On == spec.OnMachines && !s.Shared() {
-		c.wrong(b.Nopreempt, "nopreempt: this is only for two load balancers that share an address:  count: 2")
-	}
+	c.checkVRRP(b, s)
 	switch kind {
 	case spec.Keepalived:
 		c.checkScript(b, lb)
@@ -112,6 +111,28 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	}
 	if apart := c.Place(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.Stretched() {
 		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes that")
+	}
+}
+
+// checkVRRP fills in how keepalived moves the shared address, and refuses these settings if no address is shared.
+func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
+	lb := s.LoadBalancer
+	if lb.On == spec.OnMachines && !s.Shared() {
+		for _, key := range []string{"nopreempt", "advertInt", "priority"} {
+			if value := c.Place(b).Meant().Get(key); value != nil {
+				c.Problems.At(value, "%s: this is only for two load balancers that share an address:  count: 2", key)
+			}
+		}
+		return
+	}
+	lb.AdvertInt = c.wholeSeconds(b.AdvertInt, "advertInt", 0)
+	if lb.AdvertInt > 255*time.Second { // the field of a VRRPv2 advertisement has one byte
+		c.wrong(b.AdvertInt, "advertInt: %s, want 1s to 255s", Duration(lb.AdvertInt))
+	}
+	// The other machines need a lower priority, and 255 is reserved for the owner of the address (RFC 3768).
+	lb.Priority = or(b.Priority, 0)
+	if b.Priority != nil && (lb.Priority < 2 || lb.Priority > 254) {
+		c.wrong(b.Priority, "priority: %d, want 2 to 254", lb.Priority)
 	}
 }
 

@@ -35,12 +35,14 @@ func Components() []string {
 }
 
 // Release returns the Kubernetes release of the cluster with its patch: v1.36.0.
-func (s *Scenario) Release() string {
+func (s *Scenario) Release() string { return s.release().Version() }
+
+func (s *Scenario) release() *api.Release {
 	release, err := api.ParseRelease(s.Spec.Kubernetes)
 	if err != nil {
 		panic(err) // cannot fail: it was checked
 	}
-	return release.Version()
+	return release
 }
 
 // IsIn reports whether the cluster runs a release, however that is written.
@@ -87,6 +89,10 @@ func (c *checker) checkCluster() {
 	}
 	if in.Age >= pki.Term {
 		c.wrong(&in.Age, "certificateAge: the cluster would not start, because certificates expire after 8760h")
+	}
+	s.StartLimit = or(in.StartLimit, 0)
+	if in.StartLimit != nil && s.StartLimit < 1 {
+		c.wrong(in.StartLimit, "startLimitBurst: %d, want 1 or more", s.StartLimit)
 	}
 	if in.Install == string(spec.Systemd) {
 		s.Install = spec.Systemd
@@ -255,7 +261,11 @@ func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
 			continue
 		}
 		pairs := component.Value.Pairs
-		for _, issue := range checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text]) {
+		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
+		if !c.origin.Builtin || len(c.set) > 0 { // the-dead-flag sets an ignored flag on purpose
+			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
+		}
+		for _, issue := range issues {
 			if issue.index >= len(pairs) {
 				continue
 			}

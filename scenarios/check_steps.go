@@ -57,6 +57,9 @@ func (c *checker) checkSteps() {
 	c.end = or(c.Duration, 0)
 	for i := range c.Steps {
 		s := &c.Steps[i]
+		if node := c.Place(s); node != nil {
+			s.line = node.Line
+		}
 		c.unique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}

@@ -22,6 +22,7 @@ type Scenario struct {
 	Duration  *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
 	Params    Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
 	Vary      Vary           `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
+	Try       []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
 	Cluster   Cluster        `yaml:"cluster" doc:"the cluster to build"`
 	Manifests []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
 	Files     Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
@@ -46,6 +47,8 @@ type Scenario struct {
 	Bundle []Manifest
 	// Warnings are about what is accepted and has no effect: flags that are not modelled.
 	Warnings []source.Problem
+	// Remarks are sentences that say what else a changed setting has changed.
+	Remarks []string
 	// Dump is the cluster that this one is a copy of; nil: a new cluster.
 	Dump *dump.Dump
 	// Messages are the lines of Clients.
@@ -91,6 +94,7 @@ type Cluster struct {
 	Load          Load          `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
 	Clock         Instant       `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
 	Age           time.Duration `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
+	StartLimit    *int          `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
 	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
 }
 
@@ -139,23 +143,26 @@ type Taint struct{ Key, Value, Effect string }
 
 // LoadBalancer is true, false or settings.
 type LoadBalancer struct {
-	Off       bool
-	Kind      string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
-	On        string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
-	Script    *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
-	Lease     *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
-	Balance   bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
-	Check     string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
-	Inter     *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
-	Fall      *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
-	Rise      *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
-	Timeout   *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
-	Count     *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
-	Nopreempt *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
-	Zones     []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
-	Proxy     string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
-	TTL       *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
-	Hairpin   string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
+	Off         bool
+	Kind        string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
+	On          string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
+	Script      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
+	Lease       *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	Balance     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
+	Check       string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
+	Inter       *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
+	Fall        *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
+	Rise        *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
+	Timeout     *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
+	Count       *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
+	Nopreempt   *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
+	AdvertInt   *time.Duration `yaml:"advertInt" doc:"keepalived: time between VRRP advertisements; default 1s"`
+	Priority    *int           `yaml:"priority" doc:"keepalived: of the first machine; default 100, with a script 101"`
+	Zones       []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
+	Proxy       string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
+	FailTimeout *time.Duration `yaml:"failTimeout" doc:"nginx: how long it skips a failed server; default 10s"`
+	TTL         *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
+	Hairpin     string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
 }
 
 // CheckScript is keepalived's vrrp_script.
@@ -242,6 +249,7 @@ type Step struct {
 	Interrupt  *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
 
 	input string // what it has read from the keyboard
+	line  int    // in the scenario's file; 0 for a step that was typed
 }
 
 // Note is a remark on what happens at a time. It changes nothing in the cluster.

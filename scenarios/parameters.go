@@ -2,12 +2,9 @@ package scenarios
 
 import (
 	"errors"
-	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"ksim/scenarios/source"
 )
@@ -73,7 +70,8 @@ type Varied struct {
 // maxVaried is how many values a parameter may have that varies. chosen: each of them is checked.
 const maxVaried = 20
 
-// parameters replaces ${name} in the rest of the file by the values of params and vary.
+// parameters replaces ${name} in the rest of the file by the values of params and vary, and applies
+// the other settings to the section cluster.
 func (c *checker) parameters(root *source.Node, seed *uint64) error {
 	values, names := map[string]source.Value{}, []string(nil)
 	value := func(name string) (source.Value, bool) {
@@ -112,23 +110,12 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 			}
 		}
 	}
-	var fields []Param
-	for _, p := range c.set {
-		if slices.Contains(names, p.Name) {
-			continue
-		}
-		if !isClusterField(p.Name) {
-			return fmt.Errorf("scenario %s has no parameter %q%s; it has: %s", c.origin.Name, p.Name,
-				source.Suggest(p.Name, slices.Concat(names, clusterFields())), listed(names))
-		}
-		fields = append(fields, p)
-	}
 	for _, name := range names {
 		c.values = append(c.values, Param{name, values[name].Text})
 	}
 	for _, p := range root.Pairs {
 		switch p.Key.Text {
-		case "params", "vary":
+		case "params", "vary", "try":
 		case "manifests", "files", "lesson", "task", "questions", "hints":
 			p.Value.Substitute(lax)
 		case "steps", "then", "solutions", "wrong":
@@ -137,42 +124,16 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 			p.Value.Substitute(strict)
 		}
 	}
-	setFields(root, fields)
+	if len(c.set) == 0 {
+		return nil
+	}
+	settings := slices.DeleteFunc(slices.Clone(c.set), func(p Param) bool { return slices.Contains(names, p.Name) })
+	editor := &clusterEditor{root: root, origin: c.origin, given: settings}
+	if err := editor.apply(names); err != nil {
+		return err
+	}
+	c.Remarks = editor.remarks
 	return nil
-}
-
-// setFields sets fields of the cluster.
-func setFields(root *source.Node, fields []Param) {
-	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
-		replaceTopology(root, fields[i].Value)
-	}
-	for _, f := range fields {
-		path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
-		if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
-			keepMedian(root, path[:len(path)-1])
-		}
-		root.Put(path, f.Value)
-	}
-}
-
-// keepMedian turns the time at a path into {p50: time}, so that a p99 can be set beside it.
-func keepMedian(root *source.Node, path []string) {
-	at := root
-	for _, key := range path {
-		at = at.Get(key).Meant()
-	}
-	if at != nil && at.Kind == source.Scalar {
-		root.Put(slices.Concat(path, []string{"p50"}), at.Text)
-	}
-}
-
-func clusterFields() []string { return source.Keys(reflect.TypeFor[Cluster]()) }
-
-// isClusterField reports whether a name that no parameter has is a field of the section cluster, or one below it:
-// kubernetes, flags.kubelet.node-status-update-frequency.
-func isClusterField(name string) bool {
-	first, _, _ := strings.Cut(name, ".")
-	return slices.Contains(clusterFields(), first)
 }
 
 // substituteSteps puts parameters into what is typed, where the shell has variables of its own, and into all beside it.

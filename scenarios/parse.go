@@ -33,14 +33,18 @@ type Source struct {
 	// Vetted is set for a built-in file, in which tests have looked for mistakes. Parse then leaves out the costly
 	// checks, unless parameters or the release are changed.
 	Vetted bool
+	// Builtin is set for a scenario of the library.
+	Builtin bool
+	// Mode says what becomes of the title, the lesson and the expectations if settings are changed.
+	Mode Mode
 }
 
-// Parse reads and checks a scenario, with parameters replaced by set. What is no parameter may be a field of the
-// cluster: kubernetes, or flags.kubelet.v. Its error is a *source.Problems with every mistake of the file, or says
-// which parameter does not exist.
+// Parse reads and checks a scenario, with the changes in set. Each names a parameter of the scenario, a field of its
+// cluster (kubernetes, flags.kubelet.v), a flag of a component, or a setting that reports name (tolerationSeconds).
+// The error is a *source.Problems with every mistake of the file, a *VariantError, or says which name is unknown.
 func Parse(from Source, set ...Param) (*Scenario, error) {
 	s, err := parse(from, set, nil)
-	if err != nil || s.vetted() {
+	if err != nil || s.vetted() || s.mode() != AsWritten {
 		return s, err
 	}
 	return s, s.checkVaried()
@@ -55,10 +59,19 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 		return nil, err
 	}
 	c.Problems.Settle()
+	if c.mode() == AsWritten {
+		c.check()
+		if err := c.Problems.Err(); err != nil {
+			return nil, err
+		}
+		return c.Scenario, nil
+	}
+	c.dropStatements()
 	c.check()
 	if err := c.Problems.Err(); err != nil {
-		return nil, err
+		return nil, c.variantError(err)
 	}
+	c.finishVariant()
 	return c.Scenario, nil
 }
 
@@ -93,6 +106,9 @@ func read(from Source, set []Param, seed *uint64) (*checker, error) {
 		return nil, err
 	}
 	fillTopology(root)
+	if c.mode() != AsWritten {
+		sortSteps(root.Get("steps"))
+	}
 	c.Decode(root, c.Scenario)
 	c.Params = c.values
 	return c, nil
@@ -155,6 +171,11 @@ func (c *checker) check() {
 	}
 	if c.Duration != nil && *c.Duration == 0 && strings.HasPrefix(c.Place(c.Duration).Text, "0") {
 		c.wrong(c.Duration, "duration: 0, want more than 0")
+	}
+	for i, change := range c.Try {
+		if name, _, found := strings.Cut(change, "="); !found || name == "" {
+			c.wrong(&c.Try[i], "try: %q, want NAME=VALUE, as --set takes it", change)
+		}
 	}
 	c.checkLength("duration", c.Duration)
 	c.checkCluster()

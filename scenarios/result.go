@@ -19,7 +19,8 @@ import (
 const (
 	Pass = "pass"
 	Fail = "fail"
-	// Open is the verdict of an expectation that a run which was ended early did not decide.
+	// Open is the verdict of an expectation that a run which was ended early did not decide, and that of a run
+	// which is not judged.
 	Open = "open"
 )
 
@@ -36,6 +37,8 @@ type Result struct {
 	Traffic      []TrafficResult     `json:"traffic"`
 	Guidance     []Crossing          `json:"guidance,omitempty"`
 	Events       []EventResult       `json:"events"`
+	// Obstacle is set if the run could not begin: a *StuckError or a *RefusedError.
+	Obstacle error `json:"-"`
 }
 
 // Seconds is a time or length of virtual time; in JSON a number of seconds, with at most microseconds.
@@ -94,6 +97,8 @@ type StepResult struct {
 	Event  sim.EventID   `json:"-"`
 	Ended  time.Duration `json:"-"`
 	Failed string        `json:"-"` // why it did not go as it should; "" if it did
+	// Line is the step's line in the scenario's file. It identifies the step in runs with different settings.
+	Line int `json:"-"`
 }
 
 // MarshalJSON writes times in seconds.
@@ -335,6 +340,7 @@ func (r *Run) GiveUp(err error) *Result {
 	r.Start, r.floor = r.Kernel.Now(), 0
 	result := r.result(0)
 	result.Verdict = Fail
+	result.Obstacle = err
 	result.Expectations = append(result.Expectations, e)
 	return result
 }

@@ -401,6 +401,10 @@ func (r *Run) Finish() *Result {
 		t.result.Event = t.since.causedBy(r.Kernel.Trace())
 		result.Expectations = append(result.Expectations, t.result)
 	}
+	if !r.Scenario.Judged() {
+		result.Verdict = Open
+		r.steps.problems = nil // such as a step whose condition never held
+	}
 	for _, p := range r.steps.problems {
 		for i := range result.Steps {
 			if step := &result.Steps[i]; p.Name == "step "+step.Name {

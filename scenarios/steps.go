@@ -151,7 +151,8 @@ func (q *sequence) start() {
 		Step:   s,
 		number: number,
 		began:  q.last,
-		result: StepResult{Name: s.Name, T: q.last, Command: strings.TrimSpace(s.Run), Exit: -1, Event: id},
+		result: StepResult{Name: s.Name, T: q.last, Command: strings.TrimSpace(s.Run), Exit: -1, Event: id,
+			Line: s.line},
 	}
 	if q.list = append(q.list, run); s.Interrupt != nil {
 		q.pressed = append(q.pressed, run)

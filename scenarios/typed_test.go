@@ -60,6 +60,9 @@ expect: [{name: never, never: "true"}]
 	_, got, err := Play(parsePlayed(t, "saved.yaml", text), Options{})
 	require.NoError(t, err)
 	require.Empty(t, failures(got), text)
+	for i := range got.Steps {
+		got.Steps[i].Line = want.Steps[i].Line // typed commands were on no line of a file
+	}
 	require.Equal(t, want.Steps, got.Steps)
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
 }

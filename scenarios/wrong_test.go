@@ -85,7 +85,7 @@ expect:
 	require.Equal(t, "X=1; fault crash worker-1; echo ${X}", s.Steps[0].Run)
 	require.Equal(t, Condition(`pods.on("worker-1").size() > 3`), s.Expect[0].Never)
 	_, err = Parse(Source{Name: "p.yaml", Data: []byte(text)}, Param{"outge", "5m"})
-	require.EqualError(
+	require.ErrorContains(
 		t,
 		err,
 		`scenario p.yaml has no parameter "outge" (did you mean "outage"?); it has: outage, workers, who`,

@@ -41,6 +41,7 @@ func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Se
 	in := o.Live(word, o.Speed > 0)
 	o.Save.Check([]cli.Input{in})
 	s.WarnOfLeftOut(in.Scenario)
+	s.WarnOfSettings(in.Scenario)
 	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, s.Command.Name() == "test"
 	f := o.Open(in)
 	server, err := serve.Listen(f, folder)
@@ -222,6 +223,9 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	cli.Must(err)
 	if left := f.Coming(); len(left) > 0 {
 		s.Note("warning: the command ended at %s, before the step %q began", scenarios.Clock(f.Now()), left[0].Name)
+	}
+	if !f.Scenario.Judged() {
+		s.Note("note: the scenario's expectations are for its own settings; --expect judges them all the same")
 	}
 	result := f.Conclude()
 	for _, e := range result.Expectations {

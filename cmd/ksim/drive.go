@@ -55,6 +55,7 @@ func (o *shellOptions) Do(s *cli.Streams, args []string) {
 	o.Save.Check([]cli.Input{in})
 	o.Transcript.Check([]cli.Input{in})
 	s.WarnOfLeftOut(in.Scenario)
+	s.WarnOfSettings(in.Scenario)
 	typed := o.readSession(s, "", in)
 	in.Moment.Script, in.Moment.At = typed != nil, ptr.Deref(o.At, in.Moment.At)
 	f := o.Open(asTyped(in, typed))
@@ -91,13 +92,14 @@ type drillOptions struct {
 
 // Do has a person type at the prompt of a drill, or plays what a file has, or standard input.
 func (o *drillOptions) Do(s *cli.Streams, args []string) {
-	o.Learner = true
+	o.Learner, o.AsWritten = true, true
 	if exam := cli.ExamOf(args[0], true); exam != nil {
 		o.sit(s, exam)
 		return
 	}
 	in := o.LoadWhole(s, args...)[0]
 	in.MustBeDrill()
+	s.WarnOfSettings(in.Scenario)
 	cli.Refuse(in.Sealed() && o.Session != "",
 		"--session: %s is sealed for learners; play the session with the teacher's file", in.Word)
 	typed := o.readSession(s, o.Session, in)
@@ -212,6 +214,7 @@ func (o *playOptions) Do(s *cli.Streams, args []string) {
 	f := o.Play(word)
 	defer f.Close()
 	s.WarnOfLeftOut(f.Scenario)
+	s.WarnOfSettings(f.Scenario)
 	if o.Print && o.Output == "json" {
 		cli.WriteJSON(s.Out, cockpit.Summarize(f))
 		return

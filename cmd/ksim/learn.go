@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/cmd/ksim/cli"
@@ -18,6 +19,7 @@ import (
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"
 	"ksim/cmd/ksim/story/printable"
+	"ksim/cmd/ksim/studies"
 	"ksim/scenarios"
 	"ksim/scenarios/learn"
 )
@@ -30,6 +32,12 @@ type learnOptions struct {
 
 // Do asks on the screen, or judges the answers that a file has.
 func (o *learnOptions) Do(s *cli.Streams, args []string) {
+	cli.Refuse(len(args) == 0 && len(o.Set) > 0,
+		"--set: name the scenario to change, as in ksim learn node-failure --set %s", strings.Join(o.Set, " --set "))
+	if len(args) > 0 && o.isVariant(args[0]) {
+		o.reportVariant(s, args[0])
+		return
+	}
 	if o.Answers == "" && s.InTerm && s.OutTerm && o.Output == "text" {
 		newCourse(s, o.Request, args...).fly()
 		return
@@ -38,6 +46,21 @@ func (o *learnOptions) Do(s *cli.Streams, args []string) {
 		"ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
 	cli.Refuse(len(args) == 0, "ksim learn: want the scenario that the answers belong to")
 	judgeAnswers(s, o, args[0])
+}
+
+// isVariant reports whether the user asks for a built-in scenario with changed settings.
+func (o *learnOptions) isVariant(word string) bool {
+	moment := cli.MomentOf(word)
+	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenarios.Builtins(), moment.Word)
+}
+
+// reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
+// questions and their answers were written for the scenario's own settings.
+func (o *learnOptions) reportVariant(s *cli.Streams, word string) {
+	run := &studies.Run{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
+	run.Do(s, []string{word})
+	s.Note("\nnote: no questions were asked or marked, because they are about the scenario's own settings:  "+
+		"ksim learn %s", cli.ScenarioIn(word))
 }
 
 // judgeAnswers compares answers that a file has, or standard input, with what happens.

@@ -178,6 +178,7 @@ type whyLink struct {
 func (o *whyOptions) Do(s *cli.Streams, args []string) {
 	work := cli.NewWork(s)
 	in := o.LoadPart(args[0])[0]
+	s.WarnOfSettings(in.Scenario)
 	at := story.Never
 	if o.At != nil || in.Moment.Timed {
 		at = ptr.Deref(o.At, in.Moment.At)
@@ -185,6 +186,7 @@ func (o *whyOptions) Do(s *cli.Streams, args []string) {
 	in.Moment.At = 0 // what comes later may explain it
 	runs, err := work.Play([]cli.Input{in}, scenarios.Options{Quiet: true, AllEvents: true})
 	cli.Must(err)
+	cli.Check(in.CheckBegan(runs...))
 	run := runs[0]
 	a := cli.Got(run.Explain(args[1], at, o.Verbose))
 	s.Answer(o.Output, whyDocument{run.Name, run.Seed, a.Object, a.Waits, whyLinks(run, a.Links), whyLinks(run, a.Before)})

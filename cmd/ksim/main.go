@@ -96,13 +96,12 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 		command("grade <scenario> <file|folder>...", &grading.Request{Seeds: 1}))
 	in("run", command("run <scenario>...", &studies.Run{Runs: 1}), command("shell [scenario]", &shellOptions{}),
 		command("play [scenario]", &playOptions{Size: screenSize}), command("why <scenario> <object>", &whyOptions{}),
-		command("compare <scenario> <scenario>", &studies.Compare{}), topology,
-		command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
+		topology, command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
 		command("merge <file>...", &mergeOptions{}), command("lose [target]...", &studies.Lose{Run: studies.Run{Runs: 1}}),
 		command("verify <expected> [file]...", &studies.Verify{}))
 	in("run", command("serve [scenario]", &serveOptions{clientOptions: clientOptions{Speed: 1}}),
 		command("test [scenario] -- [command]...", &testOptions{clientOptions{Speed: 1}}))
-	in("write", command("new <name>", &newOptions{}), command("show <scenario>", cli.Func(show)),
+	in("write", command("new <name>", &newOptions{}), command("show <scenario>", &showOptions{}),
 		command("lint <scenario>...", &lintOptions{}), command("check <scenario>...", &studies.Check{Seeds: 5}),
 		command("shrink <scenario>", &studies.Shrink{}), command("schema", cli.Func(schema)),
 		command("seal <scenario>", cli.Func(seal)),
@@ -180,7 +179,8 @@ var values = sync.OnceValue(func() *strings.Replacer {
 		"{themes}", strings.Join(scenarios.Themes(), ", "), "{levels}", strings.Join(scenarios.Levels(), ", "),
 		"{shards}", string(shards),
 		"{seed}", "random seed (default: the scenario's)",
-		"{set}", "`param=value` of the scenario's params, or a field of its cluster as workers=6; may be repeated")
+		"{set}", "change a setting, as `name=value` (see ksim help settings); may be repeated",
+		"{expect}", "judge the expectations of a built-in scenario even if --set changes it")
 })
 
 // newTopics makes the help pages that are about no command.

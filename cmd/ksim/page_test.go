@@ -55,11 +55,13 @@ func TestAFilmHasTheLeadersNames(t *testing.T) {
 	assert.Greater(t, len(film.Story), 5)
 }
 
-// TestTwoRunsOnOnePage: where an expectation went differently, the page says how.
-func TestTwoRunsOnOnePage(t *testing.T) {
-	page := pageOf(t, "compare", "node-failure", "node-failure?outage=3m")
-	assert.Contains(t, page, "two runs compared")
-	assert.Regexp(t, `<tr class="differs"><th scope="row">[^<]*</th><td>[^<]+</td><td>[^<]+</td>`, page)
+func TestThePageOfAChangedScenarioComparesAndDoesNotJudge(t *testing.T) {
+	page := pageOf(t, "run", "leader-killed", "--set", "leaseDurationSeconds=30")
+	assert.Contains(t, page, "<h1>Changed: leaseDurationSeconds=30</h1>")
+	assert.Regexp(t, `<li class="plain">controller manager without a leader: 1\d\S*.s before, 3\d\S*.s now</li>`, page)
+	for _, stale := range []string{"Passed", "Failed", "Expectations", "What to remember", "the lock names the leader"} {
+		assert.NotContains(t, page, stale)
+	}
 }
 
 // driven replaces the page's end: it moves the control, and leaves what the page shows then in its title.

@@ -11,6 +11,7 @@ import (
 
 	"ksim/cmd/ksim/cli"
 	"ksim/cmd/ksim/files"
+	"ksim/cmd/ksim/story"
 	"ksim/scenarios"
 	"ksim/scenarios/drill"
 	"ksim/scenarios/source"
@@ -51,7 +52,16 @@ func (o *newOptions) Do(s *cli.Streams, args []string) {
 	fmt.Fprintf(s.Out, "%s is written. Try it:  ksim %s %s\n", path, next, path)
 }
 
-func show(s *cli.Streams, args []string) {
+type showOptions struct {
+	Settings bool
+}
+
+// Do prints a scenario's file, or its settings.
+func (o *showOptions) Do(s *cli.Streams, args []string) {
+	if o.Settings {
+		cli.Check(showSettings(s, args[0]))
+		return
+	}
 	name := cli.ScenarioIn(args[0])
 	from := cli.Find(name)
 	cli.Refuse(from.Sealed, "%s is sealed for learners", name)
@@ -59,6 +69,19 @@ func show(s *cli.Streams, args []string) {
 		s.Note("the file is shown as it was written; time, seed and parameters have no effect here")
 	}
 	cli.Got(cli.Exact(s.Out, s.OutTerm).Write(from.Data))
+}
+
+// showSettings runs a scenario to find out which settings matter to it, and prints them.
+func showSettings(s *cli.Streams, word string) error {
+	work := cli.NewWork(s)
+	in := (&cli.Request{Trusting: true}).LoadPart(word)[0]
+	runs, err := work.Play([]cli.Input{in}, scenarios.Options{Quiet: true})
+	cli.Must(err)
+	if err := in.CheckBegan(runs...); err != nil {
+		return err
+	}
+	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].DecisiveSettings()), s.Style("auto"))
+	return nil
 }
 
 // seal prints the learners' copy of a drill, or of an exam.
@@ -70,7 +93,7 @@ func seal(s *cli.Streams, args []string) {
 	out := cli.Exact(s.Out, s.OutTerm)
 	exam := cli.ExamOf(args[0], false)
 	if exam == nil {
-		cli.Got(out.Write(sealed((&cli.Request{}).Load(args[0])[0])))
+		cli.Got(out.Write(sealed((&cli.Request{AsWritten: true}).Load(args[0])[0])))
 		return
 	}
 	var copies [][]byte

@@ -13,6 +13,7 @@ lesson: |
 
   In real life: stop all members before you restore, and restore every one of them. Use a new token each time. With the
   old token the ID can be the same as before, and then the old member can join.
+try: [renewDeadline=20s]
 
 cluster:
   kubernetes: v1.36

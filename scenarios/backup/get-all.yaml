@@ -17,6 +17,7 @@ lesson: |
   - a tool such as Velero saves all of them, and the data in volumes.
   - a snapshot of etcd saves the whole cluster, but can only be restored as a whole.
 duration: 6m
+try: [disk.fsync=200ms]
 
 cluster:
   kubernetes: v1.36

@@ -19,6 +19,7 @@ params:
   topology: single
   members: cp-1              # the machines of etcd; with stacked-3: cp-1 cp-2 cp-3
   external: ""               # with external etcd, the control plane nodes: their API servers must be stopped
+try: [disk.fsync=100ms]
 
 cluster: {topology: "${topology}"}
 manifests:

@@ -16,6 +16,7 @@ lesson: |
   `--mark-compacted` makes them read everything again. So the kubelet stops the newer pod without being restarted.
 
   In real life: stop every API server first, and start them last.
+try: [disk.fsync=200ms]
 
 cluster:
   kubernetes: v1.36

@@ -17,6 +17,7 @@ lesson: |
   In real life, keep etcd's members close together, with a latency of a few milliseconds, and give clients the addresses
   of all members.
 duration: 1m30s
+try: [disk.fsync=200ms]
 
 cluster:
   kubernetes: v1.36

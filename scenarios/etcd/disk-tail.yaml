@@ -14,6 +14,7 @@ lesson: |
   In real life, watch the p99 of `etcd_disk_wal_fsync_duration_seconds`, not its average. etcd advises less than 10 ms.
   Give etcd a disk of its own.
 duration: 1m20s
+try: [controlPlanes=1]
 
 cluster:
   topology: stacked

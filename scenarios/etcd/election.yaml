@@ -17,6 +17,7 @@ lesson: |
   In real life, keep the defaults unless the members are far apart. The election timeout has to be at least ten times
   the round-trip time between the members.
 duration: 1m30s
+try: [election-timeout=1000]
 
 cluster:
   kubernetes: v1.36

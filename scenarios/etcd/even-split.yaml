@@ -16,6 +16,7 @@ lesson: |
 
   In real life, spread three members over three rooms or zones. A third location is worth more than a fourth member.
 duration: 4m
+try: [etcd=5]
 
 cluster:
   kubernetes: v1.36

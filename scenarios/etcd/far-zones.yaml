@@ -13,6 +13,7 @@ lesson: |
   In real life, keep the members of etcd close together. OpenShift suggests round trips below 33 ms. For longer ones,
   etcd wants an election timeout of at least ten round trips. To serve distant regions, run a cluster in each of them.
 duration: 1m30s
+try: [apart=5ms]
 params: {apart: 50ms}
 
 cluster:

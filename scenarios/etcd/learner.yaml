@@ -13,6 +13,7 @@ lesson: |
   In real life, add every member like this. `kubeadm join --control-plane` does it by itself since v1.29. Do not stop at
   two members: they need each other, so add the third at once.
 duration: 3m
+try: [disk.fsync=200ms]
 
 cluster:
   kubernetes: v1.36

@@ -17,6 +17,7 @@ lesson: |
   In real life, watch the disks of all members (the metric `etcd_disk_wal_fsync_duration_seconds`): one slow disk goes
   unnoticed until the next member fails.
 duration: 1m30s
+try: [network.latency=20ms]
 
 cluster:
   kubernetes: v1.36

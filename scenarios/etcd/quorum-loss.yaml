@@ -18,6 +18,7 @@ lesson: |
   `etcd --force-new-cluster` or restore a snapshot.
 params: {outage: 4m}             # 1m${outage} is 1m4m, and that is 5m
 duration: 4m${outage}
+try: [controlPlanes=5]
 
 cluster:
   kubernetes: v1.36

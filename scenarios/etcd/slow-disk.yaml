@@ -16,6 +16,7 @@ lesson: |
   In real life, give etcd fast disks (SSD) that nothing else uses. Watch `etcd_disk_wal_fsync_duration_seconds`: 99 %
   should take less than 10 ms. Make sure that the other members are healthy before you stop one.
 duration: 2m
+try: [election-timeout=5000]
 
 cluster:
   kubernetes: v1.36

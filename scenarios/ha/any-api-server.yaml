@@ -13,6 +13,7 @@ lesson: |
 
   Unlike kube-vip, keepalived keeps the address without the cluster's help: compare `ksim run kube-vip-no-majority`.
 duration: 2m
+try: [etcd=5]
 
 cluster:
   topology: external

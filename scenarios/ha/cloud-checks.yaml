@@ -17,6 +17,7 @@ lesson: |
   `ksim run tcp-check`. In real life, choose HTTPS, the path `/readyz`, and an interval of 10 s or less.
 params: {cloud: aws, inter: 30s, check: tcp}
 duration: 2m40s
+try: [inter=10s]
 
 cluster:
   controlPlanes: 3

@@ -14,6 +14,7 @@ lesson: |
 
   In real life, set an alert for when the number of healthy targets is too low, even if requests succeed.
 duration: 2m30s
+try: [fall=6]
 
 cluster:
   install: systemd

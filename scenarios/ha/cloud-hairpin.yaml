@@ -15,6 +15,7 @@ lesson: |
   releases of kubeadm do so for the kubelet, the scheduler and the controller manager, but not for kubectl and
   kube-proxy. On AWS you can also turn off the preservation of client addresses (`hairpin: works`).
 duration: 1m40s
+try: [hairpin=works]
 
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: azure}}
 

@@ -16,6 +16,7 @@ lesson: |
 
   In real life, keep the TTL short, and have something remove dead addresses from the record.
 duration: 3m
+try: [controlPlanes=2]
 
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: dns, ttl: 1m}}
 

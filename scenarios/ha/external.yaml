@@ -15,6 +15,7 @@ lesson: |
   upgrade it and renew its certificates yourself. In real life this pays off in large clusters, or if etcd needs its own
   disks.
 duration: 4m
+try: [etcd=1]
 
 cluster:
   kubernetes: v1.36

@@ -12,8 +12,9 @@ lesson: |
   one of them takes the address 3.6 s later.
 
   A smaller `fall` shortens the outage, but the address then also moves when an API server is slow for a moment, and each
-  move breaks all connections. With `--set fall=2` the address moves after about 10 s, earlier than this scenario expects.
+  move breaks all connections. With `--set fall=2` the address moves after about 10 s.
 duration: 1m40s
+try: [fall=2]
 
 params:
   fall: 10

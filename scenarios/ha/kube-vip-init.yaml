@@ -13,6 +13,7 @@ lesson: |
   Give kube-vip `super-admin.conf` on the first node until `kubeadm init` is done, and then change it back: that file
   bypasses all authorization. Nodes that join later need no such step.
 duration: 8m
+try: [kubernetes=v1.28]
 
 cluster:
   kubernetes: v1.31

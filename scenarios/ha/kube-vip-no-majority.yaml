@@ -12,6 +12,7 @@ lesson: |
 
   kube-vip needs no repair. When etcd has a majority again, one of the instances takes the Lease and the address.
 duration: 2m10s
+try: [etcd=5]
 
 cluster:
   topology: external

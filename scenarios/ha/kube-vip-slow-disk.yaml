@@ -11,10 +11,11 @@ lesson: |
   would only have delayed writes now takes the API off the network, and if another node takes the address, every kubelet
   loses its connection. If kube-vip restarts again and again, look at `etcd_disk_wal_fsync_duration_seconds` first.
 
-  With kube-vip's own defaults the address stays, and the expectation of a restart fails:
+  With kube-vip's own defaults the address stays:
 
       ksim run kube-vip-slow-disk --set lease='{duration: 15s, renewDeadline: 10s, retryPeriod: 2s}'
 duration: 1m10s
+try: ["lease={duration: 15s, renewDeadline: 10s, retryPeriod: 2s}"]
 
 params:
   lease: {duration: 5s, renewDeadline: 3s, retryPeriod: 1s}

@@ -17,6 +17,7 @@ lesson: |
   `ksim run kube-vip-slow-disk` shows the drawback. To change the times here, edit `vip_leaseduration`, `vip_renewdeadline` and
   `vip_retryperiod` in `/etc/kubernetes/manifests/kube-vip.yaml`.
 duration: 2m40s
+try: [leaseDurationSeconds=5]
 
 cluster:
   controlPlanes: 3

@@ -15,6 +15,7 @@ lesson: |
   and surplus pods are deleted again. If you write software that uses such a lock, be just as careful: do not assume
   that only one instance is active.
 duration: 2m30s
+try: [leaseDurationSeconds=60]
 
 cluster:
   kubernetes: v1.36

@@ -17,6 +17,7 @@ lesson: |
   Requests from outside show nothing of this. In real life, watch the age of the Leases in `kube-node-lease`, too.
 params: {kubernetes: v1.31, proxy: nginx}
 duration: 2m
+try: [kubernetes=v1.36]
 
 cluster:
   kubernetes: ${kubernetes}

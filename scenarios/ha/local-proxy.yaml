@@ -13,6 +13,7 @@ lesson: |
   In real life, look at the `server:` line of your kubeconfig and of those in your pipelines. Give them a load balancer
   or a name with several addresses, or at least write down how to point them at another node.
 duration: 2m
+try: [fail_timeout=60s]
 
 cluster: {controlPlanes: 3, workers: 2, loadBalancer: {kind: per-node}}
 

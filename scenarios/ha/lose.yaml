@@ -32,6 +32,7 @@ params:
   replicas: 3                # of the application
   spread: ScheduleAnyway     # over the workers, as far as possible; DoNotSchedule: or not at all
   from: admin                # the machine that sends the requests to the API
+try: [fail=lb-1]
 
 cluster: {topology: "${topology}"}
 manifests:

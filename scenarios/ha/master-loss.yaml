@@ -15,6 +15,7 @@ lesson: |
 
   In real life, run three control plane nodes, so that the loss of one changes nothing.
 duration: 16m
+try: [controlPlanes=3]
 
 cluster:
   kubernetes: v1.36

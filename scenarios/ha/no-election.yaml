@@ -14,6 +14,7 @@ lesson: |
   So leave `--leader-elect` at its default, `true`, in the controller manager and in the scheduler. If you write your
   own controller, use leader election, too, before you run two replicas of it.
 duration: 1m40s
+try: [leader-elect=true]
 
 cluster:
   kubernetes: v1.36

@@ -17,6 +17,7 @@ lesson: |
   In real life, three machines are the smallest control plane that survives the loss of one. It does not survive a
   second loss, so repair the first soon.
 duration: 4m30s
+try: [controlPlanes=2]
 
 cluster:
   kubernetes: v1.36

@@ -16,6 +16,7 @@ lesson: |
 
   In real life, when a control plane node is NotReady, check its API server first: `crictl ps -a --name kube-apiserver`.
 duration: 2m30s
+try: [kubernetes=v1.30]
 
 cluster:
   kubernetes: v1.36

@@ -24,6 +24,7 @@ params:
 
 cluster: {topology: "${topology}"}
 duration: 2m30s
+try: [disk.fsync=100ms]
 
 traffic:
   - {name: write, api: write, every: 130ms, begins: 1m30s}

@@ -15,6 +15,7 @@ lesson: |
 
   In real life, run three stacked control plane nodes, or at least two with etcd on three other machines.
 duration: 2m
+try: [leaseDurationSeconds=7]
 
 cluster:
   kubernetes: v1.36

@@ -15,6 +15,7 @@ lesson: |
   `terminationGracePeriodSeconds` in the static pod.
 params: {check: /readyz}
 duration: 2m
+try: [fall=4]
 
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: gcp, check: "${check}"}}
 

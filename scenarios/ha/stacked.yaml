@@ -16,6 +16,7 @@ lesson: |
   In real life, three stacked control plane nodes are enough for most clusters. Repair the first loss soon, and do no
   other maintenance before that. The scenario `external` shows the other topology with the same two faults.
 duration: 4m
+try: [controlPlanes=5]
 
 cluster:
   kubernetes: v1.36

@@ -15,6 +15,7 @@ lesson: |
   In real life, look up the health check of your load balancer. In haproxy it should be `option httpchk GET /readyz`
   with `check-ssl verify none`; for a cloud load balancer, choose HTTPS and the path `/readyz`.
 duration: 3m
+try: [loadBalancer.check=/readyz]
 
 cluster:
   kubernetes: v1.36

@@ -19,6 +19,7 @@ lesson: |
   keepalived watches the other machine, not haproxy. If only haproxy fails, the address does not move, unless a `track_script`
   checks haproxy. If the network between the two machines is cut, both take the address.
 duration: 3m30s
+try: [advert_int=5]
 
 cluster:
   topology: stacked

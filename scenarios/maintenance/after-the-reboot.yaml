@@ -14,6 +14,7 @@ lesson: |
   If you forget to uncordon the worker, you notice it only at the next failure, when there is less room than you
   thought. So end every maintenance with `kubectl get nodes`.
 duration: 7m
+try: [workers=1]
 
 cluster:
   topology: single

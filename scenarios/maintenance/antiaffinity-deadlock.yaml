@@ -15,6 +15,7 @@ lesson: |
   node. It also helps to have one more worker than replicas, or to use `preferred` anti-affinity, which is a preference
   and not a condition.
 duration: 6m
+try: [workers=4]
 
 cluster:
   topology: single

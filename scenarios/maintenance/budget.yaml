@@ -14,6 +14,7 @@ lesson: |
   A budget only counts ready pods, so the pods need a readiness probe that tells the truth. It
   only delays drains and other evictions through the API. It cannot prevent a power loss, and rollouts ignore it.
 duration: 4m
+try: [workers=4]
 
 cluster:
   topology: single

@@ -13,6 +13,7 @@ lesson: |
   Cordon a node that behaves strangely, so that you can examine it while nothing new depends on it. To empty it before a
   repair, use `kubectl drain`, which cordons the node first and then evicts its pods.
 duration: 8m
+try: [workers=1]
 
 cluster:
   topology: single

@@ -15,6 +15,7 @@ lesson: |
   Here no request is lost, because `web` keeps answering for 10 s while the Service already sends new requests to the
   other pods. A program that ends at once needs a `preStop` hook that sleeps for a few seconds.
 duration: 4m
+try: [workers=1]
 
 cluster:
   topology: single

@@ -16,6 +16,7 @@ lesson: |
   and it removes each pod from the Service before the pod ends. A graceful shutdown does neither, so a request or two
   may still be lost.
 duration: 6m
+try: [node-monitor-grace-period=20s]
 
 cluster:
   topology: single

@@ -15,6 +15,7 @@ lesson: |
   To empty a worker use `kubectl drain` (see the scenario `budget`). Use taints to reserve nodes for certain pods, and
   set them before other pods run there.
 duration: 4m
+try: [workers=1]
 
 cluster:
   topology: single

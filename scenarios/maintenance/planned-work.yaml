@@ -24,6 +24,7 @@ params:
   work: reboot               # or upgrade
   takes: 90s                 # how long a reboot takes
   release: 1.37.0            # to upgrade to
+try: [topology=stacked-3-two-balancers]
 
 cluster: {topology: "${topology}"}
 manifests:

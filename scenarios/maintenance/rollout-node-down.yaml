@@ -14,6 +14,7 @@ lesson: |
   for a fault in the new version. Give such an application one more worker than it has replicas, or use `preferred`
   anti-affinity.
 duration: 8m
+try: [workers=4]
 
 cluster:
   topology: single

@@ -15,6 +15,7 @@ lesson: |
   Do not get used to typing all three. Read the list first, and ask the owners of these pods and of their data. A bare
   pod that matters should become a Deployment.
 duration: 4m
+try: [workers=1]
 
 cluster:
   topology: single

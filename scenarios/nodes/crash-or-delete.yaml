@@ -10,6 +10,7 @@ lesson: |
   - The **controller manager** runs in the control plane. It compares what you want, three pods of `web`, with what is
     there. If three are missing, it creates three, and the new ones have new names.
 duration: 90s
+try: [disk.fsync=200ms]
 
 cluster: {workers: 3}
 manifests:

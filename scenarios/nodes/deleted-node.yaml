@@ -13,6 +13,7 @@ lesson: |
 
   Delete a node only to take its machine out of the cluster for good, and drain it first.
 duration: 6m
+try: [workers=1]
 
 cluster:
   topology: single

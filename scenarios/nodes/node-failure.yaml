@@ -13,12 +13,15 @@ lesson: |
   its `tolerationSeconds`, 300 by default. Only then are the pods deleted, and only then does the ReplicaSet create a
   new one elsewhere. Nothing replaces a bare pod: it has no controller. DaemonSet pods tolerate the taint forever.
 
+  Many courses call these five minutes the pod eviction timeout. That was one flag for all pods,
+  `--pod-eviction-timeout` of the controller manager. Since v1.13 each pod's `tolerationSeconds` decides instead.
+
   Deleted pods stay Terminating until the worker is back, because only its kubelet can confirm that they have ended. The
   new pods stay where they are: Kubernetes does not move pods.
 
   So run at least two replicas of everything that users need, and no bare pods.
-duration: 12m
-params: {outage: 7m}
+params: {outage: 7m}             # 1m${outage} is 1m7m, and that is 8m
+duration: 5m${outage}
 
 cluster:
   kubernetes: v1.36

@@ -132,10 +132,12 @@ func Vary(t *scenarios.Topology, set []scenarios.Param) (*scenarios.Topology, []
 		return nil, nil, err
 	}
 	for _, p := range set {
-		if fields := source.Keys(reflect.TypeFor[scenarios.Cluster]()); p.Name == "topology" ||
-			!slices.Contains(fields, strings.Split(p.Name, ".")[0]) {
-			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology, as disk.fsync or "+
-				"network.betweenZones", p.Name, source.Suggest(p.Name, fields))
+		fields := source.Keys(reflect.TypeFor[scenarios.Cluster]())
+		_, isSetting := usual.Setting(p.Name)
+		isField := slices.Contains(fields, strings.Split(p.Name, ".")[0])
+		if p.Name == "topology" || !isField && !isSetting {
+			return nil, nil, fmt.Errorf("--set: %q%s, want a field of the cluster other than topology, as disk.fsync, "+
+				"or a flag, as node-monitor-grace-period", p.Name, source.Suggest(p.Name, fields))
 		}
 	}
 	s, err := parse("lose", t, set)

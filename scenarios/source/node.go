@@ -1,6 +1,7 @@
 package source
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -72,6 +73,11 @@ func (n *Node) Get(key string) *Node {
 func (n *Node) Set(key, text string) {
 	n.Pairs = append(n.Pairs, Pair{&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: key, document: n.document},
 		&Node{Kind: Scalar, Line: n.Line, Column: n.Column, Text: text, document: n.document}})
+}
+
+// Delete removes a key of a map, if the map has it.
+func (n *Node) Delete(key string) {
+	n.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool { return p.Key.Text == key })
 }
 
 // Describe names what the node is, for messages: `the number 5`, `a list`.

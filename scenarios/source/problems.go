@@ -10,12 +10,15 @@ import (
 // Problem is one thing that is wrong with a file.
 type Problem struct {
 	File    string `json:"file"`
-	Line    int    `json:"line"`   // from 1
+	Line    int    `json:"line"`   // from 1; 0 if the problem is in the command line
 	Column  int    `json:"column"` // from 1
 	Message string `json:"message"`
 }
 
 func (p Problem) String() string {
+	if p.Line == 0 {
+		return p.File + ": " + p.Message
+	}
 	return fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Message)
 }
 
@@ -135,7 +138,7 @@ func Suggest(got string, allowed []string) string {
 // Nearest returns the words that may be written instead of got, for a message. Those like it come first, the others
 // keep their order, and a long list is cut.
 func Nearest(got string, words []string) []string {
-	const most = 27 // all keys of a scenario
+	const most = 27 // nearly all keys of a scenario
 	got = strings.ToLower(got)
 	far := max(2, len(got)/3) + 1
 	rank := func(word string) int {

@@ -16,6 +16,7 @@ lesson: |
   The new member must start with an empty data directory and `--initial-cluster-state=existing`. With the state `new` it
   tries to create a new cluster, and fails.
 duration: 4m
+try: [strict-reconfig-check=false]
 
 cluster:
   kubernetes: v1.36

@@ -15,6 +15,7 @@ lesson: |
 
   Settings that are mounted as files do change, within a minute or two, but the application must read them again.
 duration: 5m
+try: [disk.fsync=200ms]
 
 cluster:
   kubernetes: v1.36

@@ -14,6 +14,7 @@ lesson: |
   being ready can always be evicted, and healthy pods are as protected as before. In older releases, delete the broken
   pod with `kubectl delete pod`: budgets count for evictions only.
 duration: 6m
+try: [workers=1]
 
 cluster:
   kubernetes: v1.36

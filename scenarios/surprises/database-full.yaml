@@ -16,6 +16,7 @@ lesson: |
   Monitor the size (`etcdctl endpoint status`), and find out which objects take so much space: often these are events,
   or large Secrets and ConfigMaps.
 duration: 8m
+try: [quota-backend-bytes=2147483648]
 
 cluster:
   kubernetes: v1.36

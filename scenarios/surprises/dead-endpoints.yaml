@@ -18,6 +18,7 @@ lesson: |
   To help users in the meantime, let clients repeat requests that time out, or remove the dead backend from your own
   load balancer.
 duration: 9m
+try: [controlPlanes=3]
 
 cluster:
   kubernetes: v1.36

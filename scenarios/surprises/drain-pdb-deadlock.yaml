@@ -17,6 +17,7 @@ lesson: |
   So finish one worker before you begin with the next, check `kubectl get pdb` before a drain, and give the drain a
   `--timeout`.
 duration: 7m
+try: [workers=4]
 
 cluster:
   kubernetes: v1.36

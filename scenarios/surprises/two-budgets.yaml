@@ -15,6 +15,7 @@ lesson: |
 
   Find out which budgets select a pod (`kubectl describe pdb` shows their selectors), and delete all but one.
 duration: 3m
+try: [workers=4]
 
 cluster:
   kubernetes: v1.36

@@ -16,6 +16,7 @@ lesson: |
 
   If the dead node will not return, you can continue with a cluster of one: see `two-of-three-lost`.
 duration: 8m
+try: [controlPlanes=3]
 
 cluster:
   kubernetes: v1.36

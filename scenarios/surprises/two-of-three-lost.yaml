@@ -16,6 +16,7 @@ lesson: |
 
   Applications are not affected by any of this.
 duration: 12m
+try: [controlPlanes=5]
 
 cluster:
   kubernetes: v1.36

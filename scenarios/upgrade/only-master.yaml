@@ -17,6 +17,7 @@ lesson: |
   and restart the kubelet.
 
   In real life: drain the node before you upgrade its kubelet, and announce a time without deployments.
+try: [controlPlanes=3]
 cluster:
   kubernetes: v1.35
   topology: single

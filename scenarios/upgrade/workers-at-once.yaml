@@ -13,6 +13,7 @@ lesson: |
 
   In real life: do this only in an announced maintenance window, or on a test cluster. The scenarios
   `workers-one-by-one` and `workers-replaced` show better ways.
+try: [workers=5]
 
 cluster:
   kubernetes: v1.35

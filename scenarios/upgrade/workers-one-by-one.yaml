@@ -18,6 +18,7 @@ lesson: |
   spreads them again.
 
   In real life: a PodDisruptionBudget makes the drain wait until enough pods are ready.
+try: [workers=4]
 
 cluster:
   kubernetes: v1.35

@@ -16,6 +16,7 @@ lesson: |
   Remember to delete the Node object. If you only switch the machine off, the node stays in the list as NotReady.
 
   In real life: the data on the old machine's disk is lost with it. Move local volumes first.
+try: [workers=4]
 
 cluster:
   kubernetes: v1.35

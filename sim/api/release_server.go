@@ -376,6 +376,9 @@ var flags = [...]Flag{
 	{"kubectl drain", "chunk-size", 23, 0},                              // kubectl v0.23.0
 }
 
+// VersionedFlags returns the flags that not all releases have.
+func VersionedFlags() []Flag { return slices.Clone(flags[:]) }
+
 // HasFlag reports whether the release's component has a flag, as far as releases differ: true for a flag that the table
 // does not know.
 func (r *Release) HasFlag(component, name string) bool {

@@ -54,7 +54,11 @@ func Check(text string, s *spec.Cluster, before ...string) []Issue {
 		case *syntax.ForClause:
 			loops = append(loops, node)
 		case *syntax.CallExpr:
-			if len(node.Args) == 0 || defined[node.Args[0].Lit()] || defined[anything] {
+			if len(node.Args) == 0 || defined[node.Args[0].Lit()] {
+				break
+			}
+			// A file that was sourced may define any command, but hardly ksim's own.
+			if defined[anything] && node.Args[0].Lit() != "fault" {
 				break
 			}
 			for _, variables := range turns(loops, node) {

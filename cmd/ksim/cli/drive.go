@@ -62,6 +62,9 @@ func (o *Driver) Open(in Input) *session.Session {
 	var stuck *scenarios.StuckError
 	var refused *scenarios.RefusedError
 	if errors.As(err, &stuck) || errors.As(err, &refused) {
+		if !in.Judged() {
+			Check(in.CannotBegin(err))
+		}
 		Exit(ExitFailed, "%v", err)
 	}
 	Must(err)
@@ -74,6 +77,7 @@ func (o *Driver) Live(word string, realTime bool) Input {
 	in := o.Load(word)[0]
 	Refuse(in.Sealed(), "%s is sealed for learners: real clients cannot use its cluster", in.Word)
 	if realTime && in.Cluster.Clock.IsZero() && in.Messages == nil {
+		o.AsWritten = o.AsWritten || len(in.Changes()) == 0 // the clock alone makes no variant
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
 		in = o.Load(word)[0]
 	}
@@ -83,6 +87,9 @@ func (o *Driver) Live(word string, realTime bool) Input {
 // Play plays the scenario that a word means up to the time that it names.
 func (o *Driver) Play(word string) *session.Session {
 	o.Learner = true
+	if moment := MomentOf(word); !o.Watched && !moment.Timed && len(moment.Set)+len(o.Set) > 0 {
+		o.AsWritten = isBuiltinDrill(moment.Word) // a drill keeps its task and its grades
+	}
 	in := o.Load(word)[0]
 	Refuse(in.Sealed() && (o.Watched || in.Moment.Timed),
 		"%s is sealed for learners: it opens at its prompt only", in.Word)
@@ -94,4 +101,15 @@ func (o *Driver) Play(word string) *session.Session {
 		Refuse(o.Student != "", "--student: %s is no drill: there is nothing to hand in", in.Word)
 	}
 	return o.Open(in)
+}
+
+// isBuiltinDrill reports whether a scenario of the library has that name and is a drill.
+func isBuiltinDrill(name string) bool {
+	from, err := scenarios.Builtin(name)
+	if err != nil {
+		return false
+	}
+	from.Vetted = true
+	scenario, err := scenarios.Parse(from)
+	return err == nil && drill.Is(scenario)
 }

@@ -54,13 +54,13 @@ func drillOf(p *drill.Part, exam string) Input {
 		if !slices.Contains(scenarios.Builtins(), word) && !filepath.IsAbs(word) && IsFile(beside) {
 			word = beside
 		}
-		return (&Request{}).Load(word)[0]
+		return (&Request{AsWritten: true}).Load(word)[0]
 	}
 	from, sealed, err := drill.Unseal(exam, []byte("\n"+p.Sealed))
 	Refuse(!sealed, "%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
 	Check(err)
 	in := Input{Word: word, Moment: MomentOf(word), read: []scenarios.Source{from}}
-	in.parse(nil)
+	in.parse(&Request{})
 	return in
 }
 

@@ -21,6 +21,7 @@ import (
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"
 	"ksim/cmd/ksim/story/layout"
+	"ksim/cmd/ksim/story/printable"
 	"ksim/scenarios"
 	"ksim/scenarios/drill"
 	"ksim/scenarios/dump"
@@ -105,8 +106,12 @@ type Input struct {
 	Moment Moment
 
 	read    []scenarios.Source
-	objects bool // these hold Kubernetes objects
+	objects bool     // these hold Kubernetes objects
+	set     []string // the values of --set
 }
+
+// FromObjects reports whether the scenario was made up for files with Kubernetes objects.
+func (in *Input) FromObjects() bool { return in.objects }
 
 // File returns the file that the scenario was read from, "" for a built-in one.
 func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0] }
@@ -114,7 +119,7 @@ func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0]
 // LoadMoments finds and parses all that is asked for, before anything runs. Its error tells everything that is wrong.
 // Files with Kubernetes objects make one scenario together, at the place of the first. set has param=value.
 func LoadMoments(words []string, set ...string) ([]Input, error) {
-	return (&Request{Set: set}).moments(words)
+	return (&Request{Set: set, AsWritten: true}).moments(words)
 }
 
 func (r *Request) moments(words []string) (loaded []Input, err error) {
@@ -137,17 +142,20 @@ func (r *Request) moments(words []string) (loaded []Input, err error) {
 		}))
 	}
 	for i := range loaded {
-		wrong = append(wrong, Checked(func() { loaded[i].parse(r.Set) }))
+		wrong = append(wrong, Checked(func() { loaded[i].parse(r) }))
 	}
 	return loaded, errors.Join(wrong...)
 }
 
 // parse makes the scenario of what was read.
-func (in *Input) parse(set []string) {
-	params := paramsOf(slices.Concat(in.Moment.Set, set))
-	if from := in.read[0]; from.Open == nil && from.Name == "sandbox" &&
-		slices.Contains(params, scenarios.Param{Name: "install", Value: "systemd"}) { // only kubeadm installs add-ons
-		params = slices.Insert(params, 0, scenarios.Param{Name: "addons", Value: "false"})
+func (in *Input) parse(r *Request) {
+	in.set = r.Set
+	params := paramsOf(slices.Concat(in.Moment.Set, r.Set))
+	if from := &in.read[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
+		from.Mode = scenarios.Variant
+		if r.Expect {
+			from.Mode = scenarios.JudgedVariant
+		}
 	}
 	if in.objects {
 		in.Scenario = Got(scenarios.FromObjects(in.read, SideBySide, params...))
@@ -171,11 +179,46 @@ func (in *Input) parse(set []string) {
 	}
 }
 
+// suggestion returns a command that runs the input with one more setting changed, or "" if none is worth trying.
+func (in *Input) suggestion(run *story.Run) string {
+	if in.objects || run.Duration == 0 {
+		return ""
+	}
+	change := in.Suggestion(run.DecisiveSettings())
+	if change == "" {
+		return ""
+	}
+	command := "ksim run " + printable.Quoted(in.Word)
+	for _, setting := range append(slices.Clip(in.set), change) {
+		name, value, _ := strings.Cut(setting, "=")
+		command += " --set " + printable.Quoted(name) + "=" + printable.Quoted(value)
+	}
+	return command
+}
+
+// CheckBegan returns a *scenarios.VariantError if the input is a built-in scenario whose changed settings keep one of
+// the runs from beginning: its cluster never becomes ready, or refuses the manifests.
+func (in *Input) CheckBegan(runs ...*story.Run) error {
+	for _, run := range runs {
+		if run.Unjudged && run.Result.Obstacle != nil {
+			return in.CannotBegin(run.Result.Obstacle)
+		}
+	}
+	return nil
+}
+
 // Warn tells what is accepted in a scenario and hardly meant so.
 func Warn(w io.Writer, warnings []source.Problem) {
 	for _, p := range warnings {
 		p.Message = "warning: " + p.Message
 		fmt.Fprintln(w, p)
+	}
+}
+
+// WarnOfSettings warns of what has no effect in a scenario, if the user has changed its settings.
+func (s *Streams) WarnOfSettings(scenario *scenarios.Scenario) {
+	if len(scenario.Changes()) > 0 {
+		Warn(s.Err, scenario.Warnings)
 	}
 }
 
@@ -335,9 +378,13 @@ func (m *Moment) add(other Moment) {
 
 // Request is what most commands are asked besides their scenarios.
 type Request struct {
-	Set     []string // param=value
-	Seed    *uint64  // nil: each scenario's own
-	Learner bool     `text:"-"` // what is asked tells nothing of a sealed drill
+	Set  []string // param=value
+	Seed *uint64  // nil: each scenario's own
+	// Expect judges the expectations of a built-in scenario even if settings are changed.
+	Expect bool
+	// AsWritten keeps all of a built-in scenario whose settings are changed, as drills and checks need it.
+	AsWritten bool `text:"-"`
+	Learner   bool `text:"-"` // what is asked tells nothing of a sealed drill
 	// Trusting takes built-in scenarios as they are, without looking for mistakes in them.
 	Trusting bool `text:"-"`
 }

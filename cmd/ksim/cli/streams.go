@@ -299,6 +299,12 @@ func (w *Work) Play(all []Input, o scenarios.Options) ([]*story.Run, error) {
 			return fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
 		}
 		runs[i].Source, runs[i].File = in.Source, in.File()
+		if len(in.Changes()) > 0 && in.File() == "" {
+			for _, warning := range in.Warnings {
+				runs[i].Warnings = append(runs[i].Warnings, warning.Message)
+			}
+		}
+		runs[i].Suggestion = in.suggestion(runs[i])
 		runs[i].Clean()
 		return nil
 	})

@@ -32,6 +32,10 @@ func ReaderOf(s *session.Session, asks bool) *Reader {
 		r.Greeting = "This drill does not start as it should: " + d.Wrong
 	case d != nil:
 		r.Greeting = "Type a command, such as kubectl get nodes, hint or done. u takes it back."
+	case !s.Scenario.Judged() && len(s.Scenario.Warnings) > 0:
+		r.Greeting = s.Scenario.Warnings[0].Message
+	case !s.Scenario.Judged():
+		r.Greeting = "Settings are changed. Type :scenario to see what differs."
 	case len(unfit) > 0:
 		r.Greeting = story.Count(len(unfit), "question") + " left out: this run does not show the answer."
 	}

@@ -118,7 +118,8 @@ type facts map[string]any
 func (f *frame) written(name string, about facts) []string {
 	var out strings.Builder
 	t := template.New("").Funcs(story.Asked).Funcs(template.FuncMap{"acted": (*session.Session).Acted,
-		"expected": (*session.Session).Expectations, "faults": faults, "now": f.faultsNow, "clock": clock,
+		"differences": (*session.Session).Differences,
+		"expected":    (*session.Session).Expectations, "faults": faults, "now": f.faultsNow, "clock": clock,
 		"first": story.FirstLine, "bytes": func(n int64) string { return humanize.Bytes(uint64(n)) },
 		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
 		"join":    func(names []string) string { return strings.Join(names, ", ") },

@@ -125,7 +125,7 @@ func subject(s *cli.Streams, word string) (*scenarios.Scenario, *drill.Exam) {
 	if exam := cli.ExamOf(word, false); exam != nil {
 		return exam.Whole(), exam.Exam
 	}
-	in := (&cli.Request{}).LoadWhole(s, word)[0]
+	in := (&cli.Request{AsWritten: true}).LoadWhole(s, word)[0]
 	in.MustBeDrill()
 	return in.Scenario, nil
 }

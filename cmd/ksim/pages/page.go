@@ -17,7 +17,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
@@ -40,33 +39,14 @@ var Style string
 //go:embed page.js
 var Script string
 
-// Reel is what has one control for the time: a run, or two runs that are compared.
+// Reel is a run as a page shows it, with a control for the time.
 type Reel struct {
-	Length time.Duration
-	Tracks []Track
-	Both   *story.Comparison
-}
-
-// Track is a run as a reel shows it.
-type Track struct {
 	*story.Run
-	Label string // A or B, of two
-	Film  *Film
+	Film *Film
 }
 
-// NewReel makes a reel of one or two runs.
-func NewReel(runs ...*story.Run) *Reel {
-	r := &Reel{}
-	for i, run := range runs {
-		r.Length = max(r.Length, run.Duration)
-		label := ""
-		if len(runs) > 1 {
-			label = "AB"[i : i+1]
-		}
-		r.Tracks = append(r.Tracks, Track{run, label, FilmOf(run)})
-	}
-	return r
-}
+// NewReel makes the reel of a run.
+func NewReel(run *story.Run) *Reel { return &Reel{Run: run, Film: FilmOf(run)} }
 
 // HTML writes a page with one or more runs.
 func HTML(w io.Writer, runs []*story.Run) error {
@@ -74,18 +54,7 @@ func HTML(w io.Writer, runs []*story.Run) error {
 	for _, run := range runs {
 		all = append(all, NewReel(run))
 	}
-	return write(w, "runs", all)
-}
-
-// Compare writes a page with two runs on one time axis.
-func Compare(w io.Writer, c *story.Comparison) error {
-	r := NewReel(c.A, c.B)
-	r.Both = c
-	return write(w, "compare", r)
-}
-
-func write(w io.Writer, name string, data any) error {
-	return Fill(w, `{{template "`+name+`" .}}`, nil, data)
+	return Fill(w, `{{template "runs" .}}`, nil, all)
 }
 
 // Fill writes a page from its markup, which may use all parts and functions of the other pages, and more functions.
@@ -99,7 +68,6 @@ var functions = template.FuncMap{
 	"script":   func() template.JS { return template.JS(Script) },
 	"clock":    story.Clock,
 	"span":     story.Span,
-	"went":     story.Went,
 	"opening":  story.Opening,
 	"tell":     story.Tell,
 	"sends":    story.Sends,

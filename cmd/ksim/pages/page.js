@@ -57,7 +57,7 @@ const show = (panel, film, t) => {
     const leader = at(film.leaders[c], t)[1]
     return make('span', leader ? '' : 'none', `${short[c] ?? c}: `, make('b', '', leader || 'no leader'))
   })
-  panel.replaceChildren(make('h2', '', `${panel.dataset.name} at ${clock(t)}`), make('p', 'leaders', ...leaders),
+  panel.replaceChildren(make('h2', '', `The cluster at ${clock(t)}`), make('p', 'leaders', ...leaders),
     make('ul', 'machines', ...fold(machines, m => machines.length > 16 ? like(m) : m.name).map(([, all]) => {
       const [m] = all, names = all.length > 2 ? `${m.name} … ${all.at(-1).name}` : all.map(m => m.name).join(', ')
       const note = (all.length > 2 ? `${all.length} machines ` : '') + (m.zone ? `zone ${m.zone}` : '')
@@ -193,17 +193,16 @@ const keyOf = film => {
   return all.length ? [make('ul', 'key', ...items)] : []
 }
 
-// draw fills the element of a film's lanes. A film that is one of two has its name and its acts above them.
+// draw fills the element of a film's lanes, and returns the strip with its acts.
 const draw = (lanes, film) => {
   const acts = actsOf(film), strip = make('div', 'acts', ...acts.map(a => placed({...a, text: fitting(a.text, (a.to - a.from) / film.scale - .03)}, film.scale)))
   const lines = [...marks(film.scale), ...acts.map(a => ({...a, kind: 'act'}))].map(b => placed({...b, text: '', title: ''}, film.scale))
   const leaders = Object.keys(film.leaders).map(c => lane(short[c] ?? c, '', [rowOf(spans(film, short[c] ?? c, film.leaders[c], s => s ?
     {kind: 'leads', text: `${s.replaceAll(' ', ' and ')} ${s.includes(' ') ? 'lead' : 'leads'}`} : {kind: 'nobody', text: 'no leader'}), film.scale)]))
-  const top = lanes.dataset.name && make('div', 'lane top', make('span', 'name', lanes.dataset.name), strip)
-  lanes.replaceChildren(...top ? [top] : [], make('div', 'over', ...lines), ...leaders, ...machineLanes(film),
+  lanes.replaceChildren(make('div', 'over', ...lines), ...leaders, ...machineLanes(film),
     ...film.probes.map(p => probeLane(film, p)), make('div', 'over head', make('i', '')))
   lanes.after(...keyOf(film))
-  return top ? [] : [strip]
+  return strip
 }
 
 // A link may name a time: page.html#1:51.
@@ -214,9 +213,8 @@ for (const reel of document.querySelectorAll('.reel')) {
   const range = reel.querySelector('input[type=range]'), story = reel.querySelector('.story')
   if (!range) continue // the run did not begin
   const entries = [...story.querySelectorAll('[data-t]')]
-  const films = [...reel.querySelectorAll('script')].map(s => ({...JSON.parse(s.textContent), scale: Number(range.max)}))
-  const strips = [...reel.querySelectorAll('.lanes')].flatMap((lanes, i) => draw(lanes, films[i]))
-  range.before(...strips, make('div', 'ticks', ...marks(range.max).map(m => placed(m, range.max))))
+  const film = {...JSON.parse(reel.querySelector('script').textContent), scale: Number(range.max)}
+  range.before(draw(reel.querySelector('.lanes'), film), make('div', 'ticks', ...marks(range.max).map(m => placed(m, range.max))))
   let present = 0
   const go = (t, entry) => {
     present = entry ?? entries.findLastIndex(e => e.dataset.t <= t)
@@ -229,7 +227,7 @@ for (const reel of document.querySelectorAll('.reel')) {
     const seen = Math.min(story.clientHeight, innerHeight - story.getBoundingClientRect().top)
     if (top < from || top + height > from + seen) story.scrollTop = top - Math.max((seen - height) / 3, 0)
     // an event comes a moment before what it does can be read from the API
-    reel.querySelectorAll('.now').forEach((panel, i) => show(panel, films[i], t + .1))
+    show(reel.querySelector('.now'), film, t + .1)
   }
   const to = i => entries[i] && go(Number(entries[i].dataset.t), i)
   range.addEventListener('input', () => go(Number(range.value)))

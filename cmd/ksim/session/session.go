@@ -62,11 +62,12 @@ type Session struct {
 	Current *Try // the try that goes on
 	Running bool // time passes by itself, so the advice may be a few seconds old
 	options Options
-	savedAs string // the file; "": none
-	left    []*Try // the other tries, in the order in which they were left
-	undone  []*Try // to whose ends Redo returns
-	spare   *Run   // stands at a time at which the next act may happen; nil: there is none
-	future  *Run   // is ahead of the present: it shows what happens next if the user does nothing
+	diff    *story.Diff // against the unchanged scenario; nil until Differences is called
+	savedAs string      // the file; "": none
+	left    []*Try      // the other tries, in the order in which they were left
+	undone  []*Try      // to whose ends Redo returns
+	spare   *Run        // stands at a time at which the next act may happen; nil: there is none
+	future  *Run        // is ahead of the present: it shows what happens next if the user does nothing
 	foresaw forecast
 	advised time.Duration // when commands were tried for it; -1: not since the last act
 
@@ -278,6 +279,32 @@ func (s *Session) Expectations() []scenarios.ExpectationResult {
 	played, err := story.Play(s.Scenario, s.options.Seed, scenarios.Options{Quiet: true})
 	must(err)
 	return played.Expectations
+}
+
+// Differences returns how the whole scenario differs from the unchanged one, for people. It returns nil unless this is
+// a variant of a built-in scenario in which the user has typed nothing. The first call takes a few runs.
+func (s *Session) Differences() []story.Line {
+	if s.Acted() || s.Scenario.Judged() {
+		return nil
+	}
+	if s.diff == nil {
+		play := func(all []*scenarios.Scenario, seeds []uint64) (runs []*story.Run, err error) {
+			for i, scenario := range all {
+				run, err := story.Play(scenario, seeds[i], scenarios.Options{Quiet: true})
+				if err != nil {
+					return nil, err
+				}
+				run.Clean()
+				runs = append(runs, run)
+			}
+			return runs, nil
+		}
+		changed, err := play([]*scenarios.Scenario{s.Scenario}, []uint64{s.options.Seed})
+		must(err)
+		s.diff, err = story.Baseline{Play: play, Hurried: s.options.OnPage}.Compare(s.Scenario, changed)
+		must(err)
+	}
+	return s.diff.Lines()
 }
 
 // SaveAs saves the session in a new file, or again in the one that it was saved in last, which "" means, too. It

@@ -2,107 +2,49 @@ package story
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"ksim/scenarios"
 	"ksim/sim"
 )
 
-// Comparison is what two runs have in common, and what differs.
+// Comparison is what two tries of a session have in common, and what differs.
 type Comparison struct {
-	A            *Run       `json:"-"`
-	B            *Run       `json:"-"`
-	Outcomes     []Compared `json:"outcomes"`
-	Expectations []Expected `json:"expectations"`
-	Story        []Pair     `json:"story"`
-}
-
-// Outcome is a figure of a run.
-type Outcome struct {
-	Name string `json:"name"`
-	Unit string `json:"unit"` // time since the start, span, latency, count
-	Amount
-}
-
-// Amount is the value of a figure. Times are in seconds.
-type Amount struct {
-	Value float64 `json:"value"`
-	None  string  `json:"none,omitempty"` // why there is no value
+	A, B     *Run
+	Outcomes []Compared
+	Story    []Pair
 }
 
 // Compared is a figure of both runs.
 type Compared struct {
-	Name string `json:"name"`
-	Unit string `json:"unit"`
-	A    side   `json:"a"`
-	B    side   `json:"b"`
-}
-
-type side struct{ Amount }
-
-// MarshalJSON writes the number; null: there is none.
-func (s side) MarshalJSON() ([]byte, error) {
-	if s.None != "" {
-		return []byte("null"), nil
-	}
-	return json.Marshal(s.Value)
-}
-
-// Expected is an expectation as it went in both runs; nil: only the other has it.
-type Expected struct {
-	Name    string                       `json:"name"`
-	Differs bool                         `json:"differs"` // it held in one of the runs, and not in the other
-	A       *scenarios.ExpectationResult `json:"a"`
-	B       *scenarios.ExpectationResult `json:"b"`
+	Name string
+	Unit string
+	A, B Amount
 }
 
 // Pair is an entry of the story as both runs have it; nil: only the other has it.
 type Pair struct {
-	A        *Scene        `json:"a"`
-	B        *Scene        `json:"b"`
-	T        time.Duration `json:"-"`                 // when it first happened
-	Act      bool          `json:"-"`                 // the outside world did it
-	Headline string        `json:"text"`              // one sentence: who, and the first that is told
-	Differs  string        `json:"differs,omitempty"` // in what; "": it is chance
+	A, B     *Scene
+	T        time.Duration // when it first happened
+	Act      bool          // the outside world did it
+	Headline string        // one sentence: who, and the first that is told
+	Differs  string        // in what; "": it is chance
 }
 
-// MarshalJSON writes when it happened: what it tells stands beside that.
-func (s *Scene) MarshalJSON() ([]byte, error) { return scenarios.Seconds(s.T).MarshalJSON() }
-
-// Compare finds what differs between two runs.
+// Compare finds what differs between two runs of one scenario.
 func Compare(a, b *Run) *Comparison {
-	c := &Comparison{a, b, []Compared{}, []Expected{}, []Pair{}}
-	for _, o := range Outcomes(a) {
-		c.Outcomes = append(c.Outcomes, Compared{Name: o.Name, Unit: o.Unit, A: side{o.Amount}})
-	}
-	for _, o := range Outcomes(b) {
-		i := slices.IndexFunc(c.Outcomes, func(known Compared) bool { return known.Name == o.Name })
-		if i < 0 {
-			i, c.Outcomes = len(c.Outcomes), append(c.Outcomes, Compared{Name: o.Name, Unit: o.Unit})
+	c := &Comparison{A: a, B: b}
+	inA, inB := measure(a), measure(b)
+	for _, figure := range comparableFigures(inB, inA) {
+		absent := &Outcome{Amount: Amount{None: didNotHappen}} // as a workload that only one of the runs has
+		ofA, ofB := cmp.Or(findFigure(inA, figure.id()), absent), cmp.Or(findFigure(inB, figure.id()), absent)
+		if !ofA.trivial() || !ofB.trivial() {
+			c.Outcomes = append(c.Outcomes, Compared{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
 		}
-		c.Outcomes[i].B = side{o.Amount}
-	}
-	for o := range each(c.Outcomes) {
-		probe, _, ofProbe := strings.Cut(o.Name, ": ")
-		asks := func(t *scenarios.TrafficResult) bool { return t.Name == probe }
-		if ofProbe && first(a.Traffic, asks) == nil {
-			o.A.None = "not asked"
-		} else if ofProbe && first(b.Traffic, asks) == nil {
-			o.B.None = "not asked"
-		}
-	}
-	for _, name := range expected([]*Run{a, b}) {
-		named := func(e *scenarios.ExpectationResult) bool { return e.Name == name }
-		inA, inB := first(a.Expectations, named), first(b.Expectations, named)
-		differs := inA == nil || inB == nil || inA.Verdict != inB.Verdict
-		c.Expectations = append(c.Expectations, Expected{name, differs, inA, inB})
 	}
 	c.pair(Tell(a), Tell(b))
 	return c
@@ -113,82 +55,13 @@ func (c *Comparison) First() *Pair {
 	return first(c.Story, func(p *Pair) bool { return p.Differs != "" })
 }
 
-// Outcomes measures a run: until when something was wrong, and how much. What is 0 is left out.
-func Outcomes(run *Run) (all []Outcome) {
-	if run.After == nil || run.Duration == 0 {
-		return []Outcome{{"all is well again", "time", Amount{None: "did not begin"}}}
-	}
-	add := func(name, unit string, is Amount) {
-		if is != (Amount{}) {
-			all = append(all, Outcome{name, unit, is})
-		}
-	}
-	m := remember(run)
-	for w := range each(run.After.Workloads) {
-		if short := m.shortages(w); len(short) > 0 {
-			until := Amount{None: "not by the end"}
-			if last := short[len(short)-1].To; last != Never {
-				until = Amount{Value: last.Seconds()}
-			}
-			add(w.Name+" has all its pods again", "time", until)
-		}
-	}
-	r := Recovered(run)
-	well := Amount{Value: r.Cluster.Seconds()}
-	if len(r.Left) > 0 {
-		well = Amount{None: "not by the end: " + r.Left[0].What}
-	}
-	add("all is well again", "time", well)
-	add("pods replaced", "count", Amount{Value: float64(len(m.replaces))})
-	var unready groups[string]
-	for _, c := range run.Changes {
-		if c.What == "node" && c.State != "True" && c.State != nodeDeleted && c.T > run.Start {
-			unready.add(c.Name, "")
-		}
-	}
-	add("nodes that were NotReady", "count", Amount{Value: float64(len(unready))})
-	lost, _ := strconv.ParseFloat(m.At("forgotten", "etcd", never).State, 64) // it was written as a number
-	add("confirmed writes lost", "count", Amount{Value: lost})
-	for _, what := range components {
-		var without time.Duration
-		for _, p := range m.periods("leader", what) {
-			if p.State == "" {
-				without += p.To - p.From
-			}
-		}
-		add(properName(what)+" without a leader", "span", Amount{Value: without.Seconds()})
-	}
-	for _, t := range run.Traffic {
-		if t.Failed > 0 { // else the longest outage is the time between two requests
-			add(t.Name+": requests failed", "count", Amount{Value: float64(t.Failed)})
-			add(t.Name+": longest outage", "span", Amount{Value: t.LongestOutage.Seconds()})
-		}
-		for _, p := range percentiles(&t) {
-			if !run.Paused { // they are those of the whole run
-				add(t.Name+": "+p.name, "latency", Amount{Value: p.took.Seconds()})
-			}
-		}
-	}
-	return all
-}
-
 // Differs reports whether the figures differ by more than chance brings.
 func (c *Compared) Differs() bool {
 	apart, least := math.Abs(c.A.Value-c.B.Value), noticeable.Seconds()
-	switch c.Unit {
-	case "count":
+	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
-	case "latency": // chosen: times vary by chance, depending on which API server gets more requests
-		least = max(c.A.Value, c.B.Value)/4 + time.Millisecond.Seconds()
 	}
 	return c.A.None != c.B.None || apart > least
-}
-
-// Slower reports whether requests take longer in one of the runs. The longest request does not count: that is chance.
-func (c *Comparison) Slower() bool {
-	return first(c.Outcomes, func(o *Compared) bool {
-		return o.Unit == "latency" && !strings.HasSuffix(o.Name, ": max") && o.A.None == o.B.None && o.Differs()
-	}) != nil
 }
 
 // noticeable is from when on a difference in time is one. chosen: heartbeats come every ten seconds, so chance alone

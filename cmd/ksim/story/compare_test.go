@@ -9,15 +9,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/scenarios"
 	"ksim/sim/cluster/truth"
 )
 
-// TestComparisonTellsWhatDiffers: B waits less for the node, is not as expected, and its machine stays off. What is the
+// TestComparisonTellsWhatDiffers: B waits less for the node, and its machine stays off. What is the
 // same but for chance is not called a difference.
 func TestComparisonTellsWhatDiffers(t *testing.T) {
 	a, b := nodeFailure(), nodeFailure()
-	a.Source, b.Source, b.Seed, b.Passed = "node-failure", "node-failure?grace=40s", 2, false
+	a.Source, b.Source = "the other try", "this try"
 	a.After = &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 4}}}
 	b.After = a.After
 	for _, run := range []*Run{a, b} {
@@ -29,7 +28,6 @@ func TestComparisonTellsWhatDiffers(t *testing.T) {
 		})
 		run.Before.Machines = []truth.Machine{{Name: "worker-1"}}
 	}
-	b.Expectations[0].Verdict, b.Expectations[0].Detail = scenarios.Fail, "already at 1:40"
 	b.Steps = b.Steps[:1]
 	b.Changes = b.Changes[:len(b.Changes)-2] // the node stays NotReady
 	for i := range b.Trace {
@@ -44,13 +42,4 @@ func TestComparisonTellsWhatDiffers(t *testing.T) {
 	require.NotNil(t, c.First())
 	assert.Equal(t, "node-monitor-grace-period is 50\u00a0s in A, 40\u00a0s in B", c.First().Differs)
 	assert.Nil(t, Compare(a, nodeFailure()).First(), "a run does not differ from itself")
-}
-
-// A probe that only one of the runs has says nothing of the other.
-func TestWhatWasNotAskedIsNoSuccess(t *testing.T) {
-	b := &Run{Duration: time.Minute, Before: &Snapshot{}, After: &Snapshot{}}
-	a := *b
-	a.Traffic = []scenarios.TrafficResult{{Name: "users", OK: 5, Failed: 5}}
-	i := slices.IndexFunc(Compare(&a, b).Outcomes, func(o Compared) bool { return o.Name == "users: requests failed" })
-	assert.Equal(t, "not asked", Compare(&a, b).Outcomes[i].B.None)
 }

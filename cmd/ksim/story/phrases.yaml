@@ -172,7 +172,7 @@ ServerDown:
   past: "gets no more requests: {its health check fails|their health checks fail}"
   next: gets no more requests from the load balancer
 ServerDown/ConnectionFailed:
-  past: "{is|are} skipped for 10 s at a time: a connection has failed"
+  past: "{is|are} skipped for $value at a time: a connection has failed"
 ServerDown/FailsOpen: {next: "fails its health check, too, so all API servers get requests"}
 ServerDown/TunnelBroken: {past: "gets no more requests: the agent's tunnel {to it is|to them is} broken"}
 ServerUp:

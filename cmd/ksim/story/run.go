@@ -48,6 +48,7 @@ type Run struct {
 	From        time.Duration // the story tells what has happened since then; what came before is known
 	Wall        time.Duration // what it took to run; never part of anything that must be repeatable
 	Passed      bool
+	Unjudged    bool // it has no expectations, because settings were changed; Passed is then true
 	Paused      bool // it goes on after Duration: nothing can be said yet of what never happens
 
 	Trace  []sim.Event `text:"-"` // in order; all, or those that the story needs
@@ -69,6 +70,11 @@ type Run struct {
 	Expectations []scenarios.ExpectationResult
 	Traffic      []scenarios.TrafficResult
 	Guidance     []scenarios.Crossing
+
+	Remarks    []string // what else the changed settings have changed
+	Warnings   []string // about changed settings that have no effect
+	Diff       *Diff    // against the unchanged scenario; nil if there is no comparison
+	Suggestion string   // a command that runs the scenario with a further change; "" for none
 }
 
 // Date returns what clocks show at a time since the start.
@@ -441,6 +447,7 @@ func Of(r *scenarios.Run, result *scenarios.Result, recorder *Recorder) *Run {
 		Passed: result.Verdict != scenarios.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
 		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().Told(), Log: r.Kernel.Trace(), Result: result}
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // Clean changes them
+	run.Unjudged, run.Remarks = !s.Judged(), slices.Clone(s.Remarks)
 	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
 	run.Notes = upTo(s.Notes, func(n scenarios.Note) bool { return n.At > run.Duration })
 	recorder.Fill(run)

@@ -64,6 +64,9 @@ func Tell(run *Run) []Scene {
 	for _, s := range scenes {
 		if s.Act {
 			s.Lines = append(s.Lines, effects(s)...)
+			if run.Unjudged {
+				nameAfterFault(s)
+			}
 		} else if s.topic.tell != nil {
 			s.Lines = s.topic.tell(m, s)
 		}
@@ -288,22 +291,25 @@ func effects(act *Scene) []Line {
 		return []Line{{Explain, "and " + Count(n-1, "more change")}}
 	}
 	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
+	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, short(e.Object)) }
+	if !slices.ContainsFunc(act.events, unnamed) {
+		return nil
+	}
+	return faultLines(act)
+}
+
+func isMachineFault(e *sim.Event) bool { return e.Message != "" && kind(e.Object) == "machine" }
+
+// faultLines says what a step did to machines: cp-2 and cp-3 lose power.
+func faultLines(act *Scene) []Line {
 	var done groups[string]
-	named := true // the command names them all
-	for _, e := range act.events {
-		if e.Message == "" || kind(e.Object) != "machine" {
-			continue
-		}
+	for _, e := range only(act.events, isMachineFault) {
 		machine := short(e.Object)
-		named = named && slices.Contains(words, machine)
 		what, its := strings.CutPrefix(sentence(e), machine+" ")
 		if !its || e.Reason == "NetworkPartitioned" { // which says the same of every machine
 			what, machine = sentence(e), ""
 		}
 		done.add(what, machine)
-	}
-	if named {
-		return nil
 	}
 	var lines []Line
 	for _, g := range done {
@@ -311,6 +317,19 @@ func effects(act *Scene) []Line {
 		lines = append(lines, Line{Act, strings.TrimSpace(Names(g.names) + " " + what)})
 	}
 	return lines
+}
+
+// nameAfterFault gives a step without a name the fault that it caused as its headline, if it is a single command that
+// caused one kind of fault.
+func nameAfterFault(act *Scene) {
+	lines := faultLines(act)
+	if len(lines) != 1 || act.Step.Headline() != "" || strings.ContainsAny(act.Step.Command, ";\n") {
+		return
+	}
+	named := *act.Step
+	named.Name = lines[0].Text
+	act.Step = &named
+	act.Lines = slices.DeleteFunc(act.Lines, func(l Line) bool { return l == lines[0] })
 }
 
 // find returns the first event of the scene that has a reason, nil if none does.

@@ -68,9 +68,16 @@ func Spread(runs []*Run) []Figure {
 			return got.T.Seconds(), got.Verdict, got.Becoming && got.Verdict != scenarios.Fail
 		})
 	}
-	for i, s := range runs[0].Steps {
+	for _, s := range runs[0].Steps {
 		add("step: "+s.Name, "s", func(run *Run) (float64, string, bool) {
-			return run.Steps[i].T.Seconds(), map[bool]string{true: scenarios.Pass}[run.Steps[i].Failed == ""], true
+			step := first(run.Steps, func(o *scenarios.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
+			switch {
+			case step == nil: // its condition did not hold with this seed
+				return 0, "", false
+			case step.Failed != "":
+				return step.T.Seconds(), scenarios.Fail, true
+			}
+			return step.T.Seconds(), scenarios.Pass, true
 		})
 	}
 	for i, probe := range runs[0].Traffic {
@@ -137,12 +144,12 @@ var Asked = template.FuncMap{
 	"limit": (*drill.Drill).Limit, "ofTraffic": Figure.OfTraffic, "seconds": time.Duration.Seconds,
 	"silences": (*Run).Silences, "told": (*drill.Drill).Told, "totals": (*Run).Totals,
 	"unexamined": (*drill.Result).NotExamined, "verdict": Figure.Verdict, "word": (*Run).Word, "took": Took,
-	"slower": (*Comparison).Slower,
+	"lines": (*Diff).Lines,
 }
 
 // fill writes a report from its template. There the tones are functions.
 func (s Style) fill(w io.Writer, name string, data any) {
-	words := template.FuncMap{"clock": Clock, "count": Count, "went": Went, "span": Span, "whole": layout.Whole,
+	words := template.FuncMap{"clock": Clock, "count": Count, "span": Span, "whole": layout.Whole,
 		"line": printable.Line, "list": list,
 		"draw":    func(t *Topology) string { return layout.Whole(t.draw(s)) },
 		"outcome": outcome, "broken": (*Run).broken, "worth": worth,
@@ -166,11 +173,10 @@ func (s Style) fill(w io.Writer, name string, data any) {
 			Hint{question, command}.Write(&lines, 23, s.Width)
 			return "\n" + layout.Whole(strings.TrimSuffix(lines.String(), "\n"))
 		},
-		"trim":   strings.TrimSuffix,
-		"failed": func(runs []*Run) []*Run { return only(runs, func(r *Run) bool { return !r.Passed }) },
-		"same": func(c *Comparison) int {
-			return len(only(c.Expectations, func(e Expected) bool { return !e.Differs }))
-		}}
+		"trim":    strings.TrimSuffix,
+		"failed":  func(runs []*Run) []*Run { return only(runs, func(r *Run) bool { return !r.Passed }) },
+		"painted": func(l Line) string { return s.paint(l.Tone, l.Text) },
+	}
 	tones := map[string]Tone{"plain": Plain, "loss": Loss, "repair": Repair, "explain": Explain, "act": Act,
 		"strong": Strong}
 	words["paint"] = func(tone, text string) string { return s.paint(tones[tone], text) }
@@ -189,11 +195,15 @@ func (s Style) fill(w io.Writer, name string, data any) {
 
 // SpreadText writes what several runs of a scenario have in common and how far they differ.
 func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
+	figures := Spread(runs)
+	if runs[0].Unjudged { // nothing is expected of its steps
+		figures = only(figures, Figure.OfTraffic)
+	}
 	style.fill(w, "spread", struct {
 		Runs    []*Run
 		Figures []Figure
 		Wall    time.Duration
-	}{runs, Spread(runs), wall})
+	}{runs, figures, wall})
 }
 
 // OfTraffic reports whether the figure says what a probe met.
@@ -232,33 +242,22 @@ func (a Amount) Text(unit string) string {
 	switch {
 	case a.None != "":
 		return a.None
-	case unit == "time" && d == 0:
+	case unit == unitTime && d == 0:
 		return "from the start"
-	case unit == "time":
+	case unit == unitTime:
 		return Clock(d)
-	case unit == "span" && d == 0:
+	case unit == unitSpan && d == 0:
 		return "none"
-	case unit == "latency" && d == 0: // no request succeeded
+	case unit == unitLatency && d == 0: // no request succeeded
 		return "-"
-	case unit == "latency":
+	case unit == unitLatency:
 		return layout.Whole(scenarios.Latency(d))
-	case unit == "span":
+	case unit == unitSpan && a.AtLeast:
+		return "at least " + Span(d)
+	case unit == unitSpan:
 		return Span(d)
 	}
 	return thousands(int(a.Value))
-}
-
-// Went says how an expectation went: ✓ 1:51. A nil one was not there.
-func Went(e *scenarios.ExpectationResult) string {
-	switch {
-	case e == nil:
-		return "-"
-	case e.Verdict == scenarios.Open:
-		return "· open"
-	case e.Verdict == scenarios.Fail:
-		return "✗ " + e.Evidence()
-	}
-	return "✓ " + Clock(e.T)
 }
 
 // junitCase is an expectation or a failed step.

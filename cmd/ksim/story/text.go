@@ -185,6 +185,9 @@ func Hints(run *Run) []Hint {
 	if run.Drill {
 		hints = append(hints, Hint{"now repair it:", "ksim drill " + run.Word() + seed})
 	}
+	if run.Suggestion != "" {
+		hints = append(hints, Hint{"change a setting:", run.Suggestion + seed})
+	}
 	return hints
 }
 

@@ -269,6 +269,7 @@ var details = map[string]func(*sim.Event) string{
 	"count":     func(e *sim.Event) string { return fmt.Sprint(e.Count) },
 	"healthy":   func(e *sim.Event) string { return Count(int(e.Of), "healthy pod") },
 	"lock":      func(e *sim.Event) string { return properName(short(e.Object)) },
+	"value":     settingValue,
 	"reported":  reported,
 	"component": component,
 }
@@ -303,6 +304,15 @@ func reported(e *sim.Event) string {
 		return "its kubelet reports it"
 	}
 	return e.Message
+}
+
+// settingValue returns the time that an event names together with its setting: 10 s for "fail_timeout 10s".
+func settingValue(e *sim.Event) string {
+	_, value, _ := strings.Cut(e.Setting, " ")
+	if d, err := time.ParseDuration(value); err == nil {
+		return Span(d)
+	}
+	return value
 }
 
 // taintKey shortens the name of a taint by the common prefix: unreachable:NoExecute.

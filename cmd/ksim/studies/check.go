@@ -48,6 +48,7 @@ func (o *Check) Do(s *cli.Streams, words []string) {
 			word)
 	}
 	work := cli.NewWork(s)
+	o.AsWritten = true
 	loaded := o.LoadWhole(s, words...)
 	cases := make([]proof.Case, len(loaded))
 	for i := range loaded {
@@ -111,6 +112,7 @@ type Shrink struct {
 // Do looks for the smallest scenario that still fails in the same way, and writes it.
 func (o *Shrink) Do(s *cli.Streams, words []string) {
 	work := cli.NewWork(s)
+	o.AsWritten = true
 	loaded := o.LoadWhole(s, words...)
 	in := loaded[0]
 	o.Output.Check(loaded)

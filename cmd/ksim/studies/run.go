@@ -11,6 +11,7 @@ package studies
 
 import (
 	"embed"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -70,9 +71,10 @@ func (o *Run) Do(s *cli.Streams, words []string) {
 	cli.Refuse(o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path),
 		"--html and --junit: both write %s", o.HTML.Path)
 	var all []cli.Input
-	for _, in := range loaded {
+	for i := range loaded {
+		loaded[i].Moment.At = ptr.Deref(o.Until, loaded[i].Moment.At)
+		in := loaded[i]
 		cli.Warn(s.Err, in.Warnings)
-		in.Moment.At = ptr.Deref(o.Until, in.Moment.At)
 		for range o.Runs {
 			all = append(all, in)
 			in.Moment.Seed++
@@ -84,10 +86,16 @@ func (o *Run) Do(s *cli.Streams, words []string) {
 	runs, failed := work.Play(all, scenarios.Options{AllEvents: o.Verbose, Quiet: quiet})
 	wall := time.Since(began)
 	var groups [][]*story.Run // of each scenario, with different seeds
-	for group := range slices.Chunk(runs, o.Runs) {
-		if group = slices.DeleteFunc(group, func(r *story.Run) bool { return r == nil }); len(group) > 0 {
-			groups = append(groups, group)
+	for i, in := range loaded {
+		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.Run) bool { return r == nil })
+		if len(group) == 0 {
+			continue
 		}
+		cli.Check(in.CheckBegan(group...))
+		if len(group) == o.Runs {
+			failed = errors.Join(failed, compareWithUnchanged(work, in, group))
+		}
+		groups = append(groups, group)
 	}
 	if groups == nil {
 		cli.Must(failed)
@@ -100,6 +108,30 @@ func (o *Run) Do(s *cli.Streams, words []string) {
 	cli.Check(unsaved)
 	cli.Must(failed)
 	cli.Verdict(!slices.ContainsFunc(shown(groups), func(r *story.Run) bool { return !r.Passed }))
+}
+
+// compareWithUnchanged gives the runs of a scenario with changed settings their comparison with the unchanged
+// scenario. Its error means that ksim has failed.
+func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error {
+	if len(in.Changes()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
+		return nil
+	}
+	baseline := story.Baseline{Play: func(all []*scenarios.Scenario, seeds []uint64) ([]*story.Run, error) {
+		inputs := slices.Repeat([]cli.Input{in}, len(all))
+		for i := range inputs {
+			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
+		}
+		return work.Play(inputs, scenarios.Options{Quiet: true})
+	}}
+	diff, err := baseline.Compare(in.Scenario, runs)
+	if errors.Is(err, story.ErrInvalidUnchanged) || errors.Is(err, story.ErrLargeUnchanged) {
+		work.Note("note: no comparison, because %v", err)
+		return nil
+	}
+	for _, run := range runs {
+		run.Diff = diff
+	}
+	return err
 }
 
 func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) {
@@ -150,13 +182,20 @@ type spread struct {
 	Passed   int                 `json:"passed"`
 	Figures  []story.Figure      `json:"figures"`
 	Results  []*scenarios.Result `json:"results"`
+	changed
 }
 
 // named is a result among others.
 type named struct {
 	File string `json:"file,omitempty"` // two files may have scenarios of one name
-	Run  string `json:"run,omitempty"`  // the word that means it
 	*scenarios.Result
+	changed
+}
+
+// changed is the part of a document that is about changed settings.
+type changed struct {
+	Remarks    []string    `json:"remarks,omitempty"`
+	Comparison *story.Diff `json:"comparison,omitempty"`
 }
 
 // documents are what programs read. Several runs of a scenario are one document with the spread of every figure; as
@@ -167,55 +206,27 @@ func (o *Run) documents(groups [][]*story.Run) (all []any) {
 		if len(groups) > 1 {
 			file = g[0].File
 		}
+		changes := changed{Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
-				all = append(all, named{File: file, Result: run.Result})
+				all = append(all, named{File: file, Result: run.Result, changed: changes})
 			}
 			continue
 		}
 		d := spread{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: scenarios.Pass,
-			Figures: story.Spread(g)}
+			Figures: story.Spread(g), changed: changes}
 		for _, run := range g {
-			if d.Results = append(d.Results, run.Result); run.Passed {
+			d.Results = append(d.Results, run.Result)
+			switch {
+			case run.Unjudged:
+				d.Verdict = scenarios.Open
+			case run.Passed:
 				d.Passed++
-			} else {
+			default:
 				d.Verdict = scenarios.Fail
 			}
 		}
 		all = append(all, d)
 	}
 	return all
-}
-
-// Compare is what `ksim compare` is asked.
-type Compare struct {
-	cli.Request
-	Output, Color cli.Choice
-	HTML          cli.File
-}
-
-// Do runs both scenarios, and shows what differs.
-func (o *Compare) Do(s *cli.Streams, words []string) {
-	work := cli.NewWork(s)
-	loaded := o.LoadPart(words...)
-	cli.Refuse(len(loaded) < 2, "compare: want two scenarios; files with Kubernetes objects count as one")
-	o.HTML.Check(loaded)
-	for i := range loaded {
-		m := &loaded[i].Moment
-		m.Seed = ptr.Deref(m.OwnSeed, m.Seed)
-	}
-	runs, err := work.Play(loaded, scenarios.Options{Quiet: true})
-	cli.Must(err)
-	c := story.Compare(runs[0], runs[1])
-	o.HTML.Write(func(w io.Writer) { cli.Must(pages.Compare(w, c)) })
-	s.Answer(o.Output, comparison{named{Run: c.A.Source, Result: c.A.Result},
-		named{Run: c.B.Source, Result: c.B.Result}, c})
-	story.CompareText(s.Out, c, s.Style(o.Color))
-}
-
-// comparison is `ksim compare -o json`.
-type comparison struct {
-	A named `json:"a"`
-	B named `json:"b"`
-	*story.Comparison
 }

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/cmd/ksim/cli"
+	"ksim/cmd/ksim/story"
+	"ksim/scenarios"
+	"ksim/scenarios/drill"
+	"ksim/sim/thorough"
+)
+
+// TestEveryScenarioTakesChangedSettings runs each built-in scenario that is not a drill with each setting that its
+// report names, halved and doubled, with one, three and five control plane nodes, and with the change that its report
+// suggests. With -v it prints every comparison and refusal.
+func TestEveryScenarioTakesChangedSettings(t *testing.T) {
+	always := []string{"node-failure", "master-loss", "quorum-loss"}
+	for _, name := range scenarios.Builtins() {
+		t.Run(name, func(t *testing.T) {
+			if !slices.Contains(always, name) {
+				thorough.OneOf(25, t)
+			}
+			t.Parallel()
+			original, unchanged, err := playWith(name)
+			require.NoError(t, err)
+			if drill.Is(original) {
+				t.Skip("a drill")
+			}
+			for _, change := range changesToTry(t, original, unchanged) {
+				t.Run(change, func(t *testing.T) {
+					variant, run, err := playWith(name, change)
+					if err != nil {
+						t.Log(err)
+						assertUnderstandable(t, err, change)
+						return
+					}
+					assertTrueStory(t, original, variant, run, unchanged)
+				})
+			}
+
+			suggested := original.Suggestion(unchanged.DecisiveSettings())
+			require.NotEmpty(t, suggested, "each report ends with a setting to try")
+			for _, change := range append(slices.Clone(original.Try), suggested) {
+				variant, _, err := playWith(name, change)
+				require.NoError(t, err, "it suggests %s", change)
+				if name != "the-dead-flag" { // whose own flag has no effect
+					assert.Empty(t, variant.Warnings, "it suggests %s", change)
+				}
+			}
+		})
+	}
+}
+
+// playWith runs a built-in scenario as ksim run --set does. Its error is a refusal.
+func playWith(name string, set ...string) (scenario *scenarios.Scenario, run *story.Run, err error) {
+	var in cli.Input
+	if err := cli.Checked(func() { in = (&cli.Request{Set: set, Trusting: true}).Load(name)[0] }); err != nil {
+		return nil, nil, err
+	}
+	run, err = story.Play(in.Scenario, in.Moment.Seed, scenarios.Options{Quiet: true})
+	if err != nil {
+		panic(err)
+	}
+	return in.Scenario, run, in.CheckBegan(run)
+}
+
+func changesToTry(t *testing.T, s *scenarios.Scenario, unchanged *story.Run) []string {
+	changes := []string{"controlPlanes=1", "controlPlanes=3", "controlPlanes=5"}
+	for _, name := range unchanged.DecisiveSettings() {
+		setting, known := s.Setting(name)
+		require.True(t, known, "the report names %s, which --set does not know", name)
+		half, isNumber := setting.Scaled(1, 2)
+		double, _ := setting.Scaled(2, 1)
+		switch {
+		case setting.Fixed:
+			changes = append(changes, name+"=1")
+		case isNumber:
+			changes = append(changes, name+"="+half, name+"="+double)
+		default:
+			changes = append(changes, name+"="+setting.Value)
+		}
+	}
+	return changes
+}
+
+// understandable matches the reasons for which one of these changes may be refused.
+var understandable = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
+	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
+
+func assertUnderstandable(t *testing.T, err error, change string) {
+	var refusal *scenarios.VariantError
+	if !errors.As(err, &refusal) {
+		assert.ErrorContains(t, err, "--set "+change+": this cannot be set: ")
+		return
+	}
+	for _, reason := range refusal.Reasons {
+		assert.Regexp(t, understandable, reason)
+	}
+}
+
+// assertTrueStory checks that a report has none of the author's statements, and that the change has reached the run.
+func assertTrueStory(t *testing.T, original, variant *scenarios.Scenario, run, unchanged *story.Run) {
+	var err error
+	run.Diff, err = story.Baseline{Hurried: true, Play: func([]*scenarios.Scenario, []uint64) ([]*story.Run, error) {
+		return []*story.Run{unchanged}, nil
+	}}.Compare(variant, []*story.Run{run})
+	require.NoError(t, err)
+	for _, line := range run.Diff.Lines() {
+		t.Log(line.Text)
+	}
+	var text strings.Builder
+	story.Text(&text, run, story.Style{Width: 10_000})
+	report := text.String()
+
+	assert.Equal(t, scenarios.Open, run.Result.Verdict)
+	assert.Contains(t, report, "Compared with the unchanged scenario")
+	assert.NotRegexp(t, `(?m)[✗✓]|^(pass|fail) |, wanted \d|does not match`, report)
+	firstSentence, _, _ := strings.Cut(strings.ReplaceAll(original.Lesson, "`", ""), "\n")
+	assert.NotContains(t, report, firstSentence)
+	assert.NotContains(t, report, original.Title)
+	for _, step := range run.Steps {
+		assert.Empty(t, step.Headline())
+	}
+
+	change := variant.Changes()[0]
+	if change.Name == "controlPlanes" {
+		servers := 0
+		for _, machine := range run.Before.Machines {
+			if slices.Contains(machine.Processes, "kube-apiserver") {
+				servers++
+			}
+		}
+		assert.Equal(t, change.Value, fmt.Sprint(servers), "API servers at the start")
+		return
+	}
+	setting, _ := variant.Setting(change.Name)
+	assert.Equal(t, change.Value, setting.Value)
+	assertWaitsFollow(t, run, change)
+}
+
+// assertWaitsFollow checks that the events which name a changed time have waited for the new value.
+func assertWaitsFollow(t *testing.T, run *story.Run, change scenarios.Param) {
+	value := change.Value
+	switch change.Name {
+	case "leaseDurationSeconds":
+		value += "s"
+	case "node-monitor-grace-period", "pod-eviction-timeout", "renewDeadline":
+	default: // the others are rates or counts, or a pod may have its own value
+		return
+	}
+	want, err := time.ParseDuration(value)
+	require.NoError(t, err)
+	for _, e := range run.Trace {
+		if e.Setting == change.Name && e.Wait != 0 {
+			assert.Equal(t, want, e.Wait, "%s of %s", e.Reason, e.Object)
+		}
+	}
+}
