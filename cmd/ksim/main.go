@@ -97,7 +97,7 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 	in("run", command("run <scenario>...", &studies.Run{Runs: 1}), command("shell [scenario]", &shellOptions{}),
 		command("play [scenario]", &playOptions{Size: screenSize}), command("why <scenario> <object>", &whyOptions{}),
 		topology, command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
-		command("merge <file>...", &mergeOptions{}), command("lose [target]...", &studies.Lose{Run: studies.Run{Runs: 1}}),
+		command("merge <file>...", &mergeOptions{}),
 		command("verify <expected> [file]...", &studies.Verify{}))
 	in("run", command("serve [scenario]", &serveOptions{clientOptions: clientOptions{Speed: 1}}),
 		command("test [scenario] -- [command]...", &testOptions{clientOptions{Speed: 1}}))

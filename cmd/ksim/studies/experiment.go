@@ -16,19 +16,6 @@ import (
 	"ksim/scenarios/experiment"
 )
 
-// Lose is what `ksim lose` is asked: a short form of `ksim run lose --set fail=...`.
-type Lose struct{ Run }
-
-// Do runs the scenario lose with the targets.
-func (o *Lose) Do(s *cli.Streams, targets []string) {
-	if len(targets) > 0 {
-		cli.Refuse(slices.ContainsFunc(o.Set, func(set string) bool { return strings.HasPrefix(set, "fail=") }),
-			"--set fail: the targets already say what fails; give only one of the two")
-		o.Set = append(o.Set, "fail="+strings.Join(targets, " "))
-	}
-	o.Run.Do(s, []string{"lose"})
-}
-
 // experiment writes a scenario for a real cluster, with the timeline that its runs predict.
 func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
 	given := s.Command.Flags().Changed
