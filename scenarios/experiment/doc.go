@@ -1,5 +1,5 @@
-// Package experiment lets people check ksim against a real cluster. It writes a scenario's steps as a script or as
-// manifests of a chaos tool, with the timeline that ksim expects, and compares that timeline with what was observed.
+// Package experiment lets people check ksim against a real cluster. It writes a scenario's steps as a bash script,
+// with the timeline that ksim expects, and compares that timeline with what was observed.
 //
 // It leaves out everything that Kubernetes events and probes do not show, and all but the first event of a kind for
 // each node or workload after a step.

@@ -106,8 +106,3 @@ etcd_leads() { # 1: the member on this machine is the leader, 0: it follows
   curl -fsm 2 --cacert $pki/ca.crt --cert $pki/$name.crt --key $pki/$name.key https://127.0.0.1:2379/metrics |
     grep -q "^etcd_server_is_leader $1"
 }
-
-holds_lock() { # COMPONENT
-  kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get lease "$1" -o 'jsonpath={.spec.holderIdentity}' |
-    grep -q "^$(hostname)_"
-}

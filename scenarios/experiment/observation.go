@@ -124,9 +124,6 @@ func (o *Observation) addJSON(raw []byte) error {
 	return o.add(&d)
 }
 
-// injected matches the objects that the workflow for Chaos Mesh creates: the fault's number, and its delay.
-var injected = regexp.MustCompile(`^ksim-fault-(\d+)-in-(\d+s)-`)
-
 func (o *Observation) add(d *document) error {
 	if d.Object != nil {
 		return o.add(d.Object)
@@ -147,10 +144,6 @@ func (o *Observation) add(d *document) error {
 	first := cmp.Or(d.EventTime, d.FirstTimestamp, d.DeprecatedFirstTimestamp, last, d.Metadata.CreationTimestamp)
 	if first.IsZero() {
 		return fmt.Errorf("the event %s of %s has no time", d.Reason, about.Name)
-	}
-	if m := injected.FindStringSubmatch(about.Name); m != nil && d.Reason == "Applied" {
-		delay, _ := time.ParseDuration(m[2]) // cannot fail: it has matched
-		o.mark("fault "+m[1], mark{at: first.Add(delay), from: "Chaos Mesh's event Applied"})
 	}
 	about.Namespace = cmp.Or(about.Namespace, d.Metadata.Namespace, "default")
 	s := series{object: about, times: []time.Time{first}, count: max(d.Count, d.DeprecatedCount, d.Series.Count, 1),

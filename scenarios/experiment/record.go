@@ -25,8 +25,7 @@ type Recording struct {
 	start, end time.Time
 	commands   []*command
 	workloads  []string
-	containers map[string][]string // by namespace/name of the pods that keep their names
-	written    []*corev1.Event     // each version
+	written    []*corev1.Event // each version
 }
 
 // command is one that a step has run, with its words expanded.
@@ -41,7 +40,7 @@ type command struct {
 
 // Record runs a scenario, and observes it as the script of an experiment observes a real cluster.
 func Record(s *scenarios.Scenario, options scenarios.Options) (*Recording, error) {
-	r := &Recording{Observation: NewObservation(), containers: map[string][]string{}}
+	r := &Recording{Observation: NewObservation()}
 	options.Quiet = true
 	options.Probed = func(name string, sent, took time.Duration, ok bool) {
 		r.probes[name] = append(r.probes[name], sample{r.start.Add(sent), took, ok})
@@ -118,13 +117,6 @@ func (r *Recording) noteWorkloads(world truth.World) {
 		name, owner := pod.Name, metav1.GetControllerOf(pod)
 		if owner != nil {
 			name = strings.TrimSuffix(owner.Name, "-"+pod.Labels["pod-template-hash"])
-		}
-		if owner == nil || owner.Kind == "StatefulSet" {
-			var containers []string
-			for _, c := range pod.Spec.Containers {
-				containers = append(containers, c.Name)
-			}
-			r.containers[pod.Namespace+"/"+pod.Name] = containers
 		}
 		probe := pod.Namespace == metav1.NamespaceSystem && pod.Labels["probe"] != ""
 		if !probe && (owner == nil || owner.Kind != "Node" && owner.Kind != "Job") {

@@ -8,7 +8,7 @@
 #   3. bash THIS run        asks you, runs the steps, and collects events and probes
 #   4. ksim verify THIS -f ksim-observed/events.json ksim-observed/probes.log
 #
-# "bash THIS observe" only collects, for faults that a chaos tool causes. When the script ends, even after Ctrl-C, it
+# "bash THIS observe" only collects, for faults that you cause yourself. When the script ends, even after Ctrl-C, it
 # undoes its faults, but not the other commands of the steps. It needs bash 5, kubectl, and ssh with sudo on the
 # machines. All clocks must be synchronised.
 #
@@ -345,7 +345,7 @@ main() {
   background watch_events
   probes
   if [ "${1:-run}" = observe ]; then
-    read -r -p 'Collecting. Start the chaos tool in a minute, and press Enter when it has ended. ' _
+    read -r -p 'Collecting. Cause the fault in a minute, and press Enter when it is over. ' _
     return
   fi
   for h in $(hosts admin "\$1 != k"); do remote "$h" sudo -n true </dev/null || fail "ssh $h sudo does not work"; done

@@ -18,13 +18,6 @@ import (
 	"ksim/sim/shell"
 )
 
-// The formats of an experiment.
-const (
-	Shell     = "shell"
-	ChaosMesh = "chaos-mesh"
-	Litmus    = "litmus"
-)
-
 var (
 	//go:embed script.sh
 	script string // never written to
@@ -32,19 +25,14 @@ var (
 	hostScript string // never written to
 )
 
-// Write returns the document of an experiment: a bash script, or manifests, with the timeline in its comments. Its
-// error lists everything that the format cannot do.
-func Write(format string, runs []*Recording, t *Timeline) (string, error) {
+// Write returns an experiment as a bash script, with the timeline in its comments. Its error lists everything that the
+// script cannot do.
+func Write(runs []*Recording, t *Timeline) (string, error) {
 	w := &writer{Recording: runs[0], timeline: t}
 	for _, r := range runs {
 		w.check(r)
 	}
-	var document string
-	if format == Shell {
-		document = w.script()
-	} else {
-		document = w.manifests(format, runs)
-	}
+	document := w.script()
 	if w.refused != nil {
 		return "", errors.New("  " + strings.Join(w.refused, "\n  "))
 	}
@@ -71,7 +59,7 @@ func (w *writer) refuse(step int, format string, args ...any) {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// check refuses what no format can do, and notes what all of them do differently.
+// check refuses what the script cannot do, and notes what it does differently.
 func (w *writer) check(r *Recording) {
 	for _, p := range r.result.Traffic {
 		if !observable(&p) {

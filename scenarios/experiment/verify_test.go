@@ -70,7 +70,6 @@ func TestVerdicts(t *testing.T) {
 	gone := func(second int, pod string) string { return event(second, eviction, "Pod/"+pod) }
 	const web = "web-dd66dcbb7-xbsgn"
 	lost, evicted := node(50, "worker-1"), gone(350, web)
-	applied := event(-1, "Applied", "PhysicalMachineChaos/ksim-fault-1-in-1s-1-x7k2p")
 	for name, c := range map[string]struct{ events, log, want string }{ // any order
 		"as expected":      {lost + evicted, answers(1, 4, 5), "pass: ok, ok, absent, ok, ok, ok"},
 		"a long outage":    {lost + evicted, answers(1, 7), "fail: ok, ok, absent, too high, ok, ok"},
@@ -83,7 +82,6 @@ func TestVerdicts(t *testing.T) {
 		"a daemon evicted": {lost + evicted + gone(350, "agent-vxb2f"), log, "fail: ok, ok, absent, -, happened, ok"},
 		"other workloads":  {lost + evicted + gone(350, "web-api-vxb2f"), log, "pass: ok, ok, absent, -, ok, ok"},
 		"an older failure": {node(-900, "worker-1") + lost + evicted, "", "pass: -, ok, absent, -, ok, ok"},
-		"Chaos Mesh":       {applied + lost + evicted, "", "pass: ok, ok, absent, -, ok, ok"},
 	} {
 		files := []string{c.events}
 		if c.log != "" {

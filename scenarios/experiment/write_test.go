@@ -9,17 +9,16 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"sigs.k8s.io/yaml"
 
 	"ksim/sim/shell"
 	"ksim/sim/thorough"
 )
 
-func written(t *testing.T, format, scenario string) (string, error) {
+func written(t *testing.T, scenario string) (string, error) {
 	runs := record(t, parsed(t, scenario), 1, 1)
 	timeline, err := Predict("test", runs)
 	require.NoError(t, err)
-	return Write(format, runs, timeline)
+	return Write(runs, timeline)
 }
 
 func everyFault(t *testing.T) string {
@@ -89,7 +88,7 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
 	thorough.Skip(t)
 	t.Parallel()
-	script, err := written(t, Shell, everyFault(t))
+	script, err := written(t, everyFault(t))
 	require.NoError(t, err)
 	calls, _, err := runScript(t, script, "run", "yes\n")
 	require.Error(t, err)
@@ -125,7 +124,7 @@ func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
 
 func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
 	t.Parallel()
-	script, err := written(t, Shell, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
+	script, err := written(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
   {at: 0s, run: "fault kill etcd@holder/kube-scheduler; fault crash etcd/leader"},
   {on: worker-2, run: "systemctl stop kubelet", background: true},
   {run: "kubectl drain worker-1 --timeout 1s", exit: any}]}`)
@@ -139,30 +138,10 @@ func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
 	}
 }
 
-func TestManifestsHaveEveryFaultWithItsEnd(t *testing.T) {
-	t.Parallel()
-	natives := map[string]string{ChaosMesh: "templateType: PodChaos", Litmus: "name: container-kill"}
-	for format, native := range natives { // any order: each is a test of its own
-		document, err := written(t, format, everyFault(t))
-		require.NoError(t, err)
-		_, err = ReadTimeline("x.yaml", []byte(document))
-		require.NoError(t, err)
-		for part := range strings.SplitSeq(document, "\n---\n") {
-			require.NoError(t, yaml.UnmarshalStrict([]byte(part), new(any)))
-		}
-		for _, text := range []string{native, "isolate_host && sleep 1 && reset_host", "isolate_host && sleep 3 && undo",
-			"drop_link cp-3 both 0.2 && sleep 2 && undo", "drop_link admin in && sleep 2", "reject_link lb-1 both && sleep 3",
-			"delay_link cp-1 200000 50000", "slow_disk 500000 && sleep 2", "fill_disk &&", "skew_clock -30 ",
-			"pause_program kube-scheduler 90 ", "systemctl reboot", "address() {"} {
-			assert.Contains(t, document, text, format)
-		}
-	}
-}
-
 // The script has no function for such a probe, and would stop before the first step.
 func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
 	t.Parallel()
-	script, err := written(t, Shell, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
+	script, err := written(t, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
   traffic: [{name: beats, api: heartbeat}], steps: [{at: 1s, run: fault crash worker-1}]}`)
 	require.NoError(t, err)
 	assert.Contains(t, script, "the probe beats is left out")
@@ -172,24 +151,21 @@ func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
 
 func TestSSHToTheSharedAddressIsRefused(t *testing.T) {
 	t.Parallel()
-	_, err := written(t, Shell, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
+	_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
   steps: [{run: fault crash worker-1; ssh lb hostname}]}`)
 	assert.ErrorContains(t, err, "ssh lb: in the script")
 }
 
 func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ format, step, said string }{
-		{Shell, `{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
-		{Shell, `{run: fault pause worker-1 --for 1s}`, "fault pause of a whole machine"},
-		{Shell, `{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
-		{Shell, `{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
-		{Shell, `{run: fault crash worker-1; wait 1s}`, "wait TIME"},
-		{ChaosMesh, `{run: kubectl cordon worker-1}`, "this has kubectl"},
-		{ChaosMesh, `{run: fault crash $(echo worker-1)}`, "depends on the state of the cluster"},
-		{Litmus, `{run: fault crash etcd/leader}`, "Litmus cannot look for etcd/leader"},
+	for _, c := range []struct{ step, said string }{
+		{`{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
+		{`{run: fault pause worker-1 --for 1s}`, "fault pause of a whole machine"},
+		{`{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
+		{`{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
+		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 	} {
-		_, err := written(t, c.format, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
+		_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
 		assert.ErrorContains(t, err, c.said)
 	}
 }

@@ -166,19 +166,15 @@ func parseFault(args []string) (p plan, issue *program.Issue) {
 
 // Fault is a fault as it was typed, for programs that translate it.
 type Fault struct {
-	Verb, Namespace string
-	Targets         []string
-	Groups          [2][]string // of a partition
-	Length, Jitter  time.Duration
-	PerMillion      int64
-	OneWay, Reject  bool
+	Verb    string
+	Targets []string
+	Length  time.Duration
 }
 
 // ParseFault reads the words of a command, from "fault" on.
 func ParseFault(args []string) (f Fault, ok bool) {
 	p, issue := parseFault(args)
-	return Fault{p.verb.name, p.namespace, p.targets, p.groups, p.length, p.jitter, p.perMillion, p.oneWay, p.reject},
-		issue == nil
+	return Fault{Verb: p.verb.name, Targets: p.targets, Length: p.length}, issue == nil
 }
 
 // protectNegative marks durations below zero, which a flag parser would take for flags unless they follow one.

@@ -38,7 +38,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
 	write := func(runs []*experiment.Recording) string {
 		timeline, err := experiment.Predict(in.Source, runs)
 		cli.Refuse(err != nil, "%s cannot be an experiment: %v", in.Word, err)
-		document, err := experiment.Write(string(o.Experiment), runs, timeline)
+		document, err := experiment.Write(runs, timeline)
 		cli.Refuse(err != nil, "%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
 		return document
 	}
