@@ -97,9 +97,14 @@ steps:
     at: 1m6s
     run: kubectl cluster-info dump --output-directory=/tmp/dump; cat /tmp/dump/default/talk/logs.txt
     output: '^Cluster info dumped to /tmp/dump\n==== START logs for container a of pod default/talk ====\none\ntwo\n==== END'
-  - name: the first lines of every course's shell
+  - name: kubectl completion is refused by name
+    at: 1m8s
+    run: kubectl completion bash
+    exit: 1
+    output: '^error: kubectl completion is not modelled by ksim: .* press Tab'
+  - name: the first lines of every course's shell still define the alias
     at: 1m10s
-    run: source <(kubectl completion bash) && alias k=kubectl && complete -o default -F __start_kubectl k && type -t k
+    run: source <(kubectl completion bash 2>/dev/null) && alias k=kubectl && complete -o default -F __start_kubectl k && type -t k
     output: ^alias\n$
   - name: explain tells which values a field takes
     at: 1m12s

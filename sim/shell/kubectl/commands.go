@@ -49,7 +49,6 @@ func plainCommands() map[string]action {
 		"certificate deny":        deny,
 		"cluster-info":            runClusterInfo,
 		"cluster-info dump":       runDump,
-		"completion":              runCompletion,
 		"config":                  needsSubcommand,
 		"cordon":                  func(k *kubectl, args []string) error { return k.runCordon("cordon", args) },
 		"cp":                      runCp,
@@ -111,7 +110,7 @@ func actionOf(command *usage.Command) (run action, words []string) {
 
 // asksNobody reports whether a command wants no server, and no valid kubeconfig.
 func asksNobody(verb string) bool {
-	return verb == "completion" || strings.HasPrefix(verb+" ", "config ")
+	return strings.HasPrefix(verb+" ", "config ")
 }
 
 // unmodelledFlags are the flags of kubectl's commands that ksim has not.

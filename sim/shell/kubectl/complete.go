@@ -22,7 +22,6 @@ var typesOf = [...][2]string{
 	{"kubectl expose", "pod service replicationcontroller deployment replicaset"},
 	{"kubectl set", "daemonsets deployments pods cronjobs replicasets replicationcontrollers statefulsets"},
 	{"kubectl taint", "node"},
-	{"kubectl completion", "bash fish powershell zsh"},
 	{"kubectl cordon", "/nodes"}, {"kubectl uncordon", "/nodes"}, {"kubectl drain", "/nodes"},
 	{"kubectl top node", "/nodes"}, {"kubectl top pod", "/pods"},
 	{"kubectl logs", "/pods"}, {"kubectl exec", "/pods"},

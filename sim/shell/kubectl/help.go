@@ -116,6 +116,7 @@ func changes(a, b string) int {
 // instead says what does the same here as a command that is not modelled.
 func instead(path string) string {
 	return map[string]string{
-		"kubectl kustomize": ": build the kustomization elsewhere and use -f",
+		"kubectl completion": ": the prompt already completes commands when you press Tab",
+		"kubectl kustomize":  ": build the kustomization elsewhere and use -f",
 	}[path]
 }

@@ -97,7 +97,7 @@ func Builtins() []*program.Program {
 		{"history", "history [-c] [N]", "list the commands typed so far"},
 		{"alias", "alias [NAME=TEXT...]", "define a short name for a command"},
 		{"unalias", "unalias NAME...", "remove an alias"},
-		{"complete", "complete ...", "accepted, for kubectl completion bash: the prompt completes by itself"},
+		{"complete", "complete ...", "accepted and ignored: the prompt completes by itself"},
 		{"compopt", "compopt ...", "accepted, as complete"},
 		{"jobs", "jobs [-l] [-p] [-r]", "list the jobs that run in the background"},
 		{"fg", "fg [%N]", "bring a job to the foreground"},
