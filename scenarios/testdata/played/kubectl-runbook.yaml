@@ -89,10 +89,11 @@ steps:
     at: 1m2s
     run: kubectl logs talk -c b --since-time=$(kubectl get pod talk -o jsonpath='{.status.containerStatuses[0].state.terminated.finishedAt}')
     output: ^zwei\n$
-  - name: requests are logged
+  - name: the verbose log is refused by name, however the flag is written
     at: 1m4s
-    run: kubectl get pod talk -v=6
-    output: '"Response" verb="GET" url="https://cp-1:6443/api/v1/namespaces/default/pods/talk" status="200 OK" milliseconds='
+    run: kubectl get pod talk -v=6; kubectl --v 2 config view; kubectl get pods --vmodule=loader=6
+    exit: 1
+    output: '^(error: --v of kubectl is not modelled by ksim.*\n){2}error: --vmodule of kubectl is not modelled by ksim'
   - name: the cluster is written to files
     at: 1m6s
     run: kubectl cluster-info dump --output-directory=/tmp/dump; cat /tmp/dump/default/talk/logs.txt

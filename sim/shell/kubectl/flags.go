@@ -144,9 +144,6 @@ func (k *kubectl) parse(args []string) error {
 // connect finds the server and who asks it: the flags, the kubeconfig, its defaults.
 func (k *kubectl) connect() error {
 	var err error
-	if v, _ := k.flags.GetInt("v"); v > mostVerbose { // cannot fail: every verb has the flag
-		return usagef("-v=%d is not modelled by ksim: there are the lines of -v=%d", v, mostVerbose)
-	}
 	if k.timeout, err = parseTimeout(k.text("request-timeout")); err != nil {
 		return err
 	}
@@ -276,12 +273,11 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 			return nil, err
 		}
 	}
-	asked, began := r, k.proc.Now()
+	asked := r
 	if k.refusal != nil { // known once there is a connection
 		r = &api.Request{Verb: api.Get, Path: "/version", Within: k.timeout}
 	}
 	resp, err := k.client.Do(k.proc, r)
-	k.logRequest(asked, began, resp, err)
 	k.discovered(err)
 	if err == nil && resp.Release != nil {
 		k.remember(resp.Release)

@@ -90,10 +90,6 @@ func (k *kubectl) readFile(path string, must bool) (*kubeconfig, error) {
 	if err := yaml.Unmarshal(text, config); err != nil {
 		return nil, fmt.Errorf("error loading config file %q: %w", path, err)
 	}
-	if k.verbose() {
-		k.klog("I", fmt.Sprintf("loader.go:%d", map[bool]int{true: 407, false: 402}[k.minor() >= structuredSince]),
-			"Config loaded from file:  "+config.path)
-	}
 	return config, nil
 }
 

@@ -96,6 +96,11 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		k.printHelp()
 		return 0
 	}
+	for _, name := range []string{"v", "vmodule"} {
+		if k.flags.Changed(name) {
+			return k.Failf(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
+		}
+	}
 	var err error
 	if !asksNobody(k.verb) {
 		err = k.connect()

@@ -27,3 +27,9 @@ func (k *kubectl) warnOfVersion(d *document) {
 		}
 	}
 }
+
+// klog writes a line as klog does: severity, time, process, the line of the source that it comes from.
+func (k *kubectl) klog(severity, at, message string) {
+	now := k.Env.Machine.Clock().Now().UTC()
+	k.Failf(0, "%s%s %7d %s] %s", severity, now.Format("0102 15:04:05.000000"), k.process.PID, at, message)
+}
