@@ -68,6 +68,9 @@ func refused() []*command {
 		{"sysctl", "kernel parameters are not modelled by ksim; machines already forward packets as Kubernetes needs it"},
 		{"modprobe", "kernel modules are not modelled by ksim; machines already have overlay and br_netfilter"},
 		{"timedatectl", "time synchronization is not modelled by ksim; use date, and date -s to set the clock"},
+		{"perl", "it is not modelled by ksim; use sed, awk or grep"},
+		{"minikube", "it is not modelled by ksim; the cluster is running, and kubectl get nodes -o wide shows its addresses"},
+		{"ssh-keygen", "SSH keys are not modelled by ksim; ssh works without them"},
 		{"man", "there are no manuals; use help, or COMMAND --help"},
 	} {
 		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *call) int {

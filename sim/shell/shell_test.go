@@ -249,6 +249,16 @@ func TestFaultSaysWhatItCannotDo(t *testing.T) {
 	}
 }
 
+func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
+	for _, script := range []string{"perl -e 1", "minikube ip", "ssh-keygen -f id"} {
+		l := newLab()
+		got := l.typed(t, NewSession(l, "admin"), script)
+		name, _, _ := strings.Cut(script, " ")
+		assert.Regexp(t, "^"+name+": .* not modelled by ksim", got.Stderr)
+		assert.Equal(t, 1, got.Exit, script)
+	}
+}
+
 func TestScriptEndsWithItsMachine(t *testing.T) {
 	l := newLab()
 	session := NewSession(l, "cp-1")

@@ -46,8 +46,7 @@ steps:
   - {at: 12s, run: kubectl logs web, output: '(?s)start worker processes.*"GET /missing HTTP/1.1" 404 \d+ "-" "Wget"'}
   - {at: 13s, run: "kubectl exec box -- sh -c 'cut -d: -f1 /etc/passwd; mount'", output: '(?s)^root$.*on /var/run/secrets'}
   - {at: 14s, run: 'printf "a b\n\nc\nd\n" | xargs -L2 echo', output: '^a b c\nd$'}
-  - {at: 15s, run: 'ssh-keygen -q -f id && kubectl create secret generic key --from-file id --from-file id.pub'}
-  - {at: 16s, run: minikube ip, output: '^10\.0\.0\.11$'}
+  - {at: 15s, run: kubectl exec web -- perl -e 1, output: ksim does not run perl}
   - name: a client of etcd may trust the server's own certificate
     at: 17s
     run: >-

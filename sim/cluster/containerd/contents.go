@@ -160,7 +160,7 @@ func (c *Container) invent(name string, dir bool) {
 }
 
 // own are the programs that only containers have.
-var own = []string{"perl", "chroot", "ps"}
+var own = []string{"chroot", "ps"}
 
 // simulated reports whether ksim has a program that containers can run.
 func (c *Container) simulated(name string) bool {
@@ -235,8 +235,6 @@ func (c *Container) find(name string, replacement func(*program.Call) int) *prog
 		base = path.Base(name)
 	}
 	switch tools := c.runtime.tools(); {
-	case base == "perl":
-		return &program.Program{Name: base, Run: perl}
 	case base == "ps":
 		return &program.Program{Name: base, Run: c.ps}
 	case base == "mount":

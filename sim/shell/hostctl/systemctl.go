@@ -29,9 +29,6 @@ func Programs() []*program.Program {
 			Run: crictl},
 		{Name: "reboot", Usage: "reboot", Help: "shut this machine down and start it again", Run: reboot},
 		{Name: "poweroff", Usage: "poweroff", Help: "shut this machine down", Run: poweroff},
-		{Name: "ssh-keygen", Usage: "ssh-keygen [-t TYPE] [-f FILE]", Help: "write the files of an SSH key", Run: sshKeygen},
-		{Name: "minikube", Usage: "minikube ip | addons enable metrics-server", Help: "what tutorials need of minikube",
-			Run: minikube},
 		{Name: "openssl", Usage: "openssl x509|req|genrsa [-in FILE] [-out FILE] [-noout] [-enddate] [-subject] ...",
 			Help: "show a certificate, or ask for one", Run: openssl},
 	}...)

@@ -30,13 +30,13 @@ func Manifest(url string) (text []byte, ok bool) {
 	return nil, false
 }
 
-// MetricsServer is one of the URLs of the metrics server's manifest.
-const MetricsServer = "https://github.com/kubernetes-sigs/metrics-server/releases/latest/download/components.yaml"
+// metricsServerURL is one of the URLs of the metrics server's manifest.
+const metricsServerURL = "https://github.com/kubernetes-sigs/metrics-server/releases/latest/download/components.yaml"
 
 // Instead returns advice for a URL that ksim does not have, "" if there is none.
 func Instead(url string) string {
 	if strings.Contains(url, "metrics-server") {
-		return ", but it has a metrics server at " + MetricsServer
+		return ", but it has a metrics server at " + metricsServerURL
 	}
 	return ""
 }
