@@ -69,10 +69,6 @@ func PortsOf(c *spec.Cluster) []Port {
 	return ports
 }
 
-// CommonName is the name in the certificate of real clients. If etcd has authentication on, it is the user of a client
-// that sends no token.
-const CommonName = "kubernetes-admin"
-
 // Message is one action of a client.
 type Message struct {
 	At         time.Duration // since the start of the run

@@ -59,12 +59,11 @@ func (s *Server) applyEntry(e *pb.Entry) {
 		}
 	default:
 		id, request := s.entries.decode(e.Index, e.Data)
-		who, request := unsigned(request)
 		wanted := s.proposals.waits(id)
 		if !wanted && readsOnly(request) {
 			return
 		}
-		result := s.applyFor(who, request, wanted)
+		result := s.applyUnlessCorrupt(request, wanted)
 		if result.err == ErrNoSpace {
 			s.kernel.Because(s.alarmed)
 		}
@@ -85,13 +84,8 @@ func readsOnly(request any) bool {
 	return ok && txnReadOnly(txn)
 }
 
-// applyFor applies a request on somebody's behalf.
-func (s *Server) applyFor(who identity, request any, wanted bool) outcome {
-	if s.access.enabled {
-		if err := s.access.allows(who, request); err != nil {
-			return outcome{nil, err}
-		}
-	}
+// applyUnlessCorrupt applies a request, but refuses writes while the CORRUPT alarm is raised.
+func (s *Server) applyUnlessCorrupt(request any, wanted bool) outcome {
 	if s.hasAlarm(AlarmCorrupt) { // etcdserver/apply/corrupt.go
 		switch request.(type) {
 		case *PutRequest, *DeleteRangeRequest, *TxnRequest, *CompactionRequest, *LeaseGrantRequest, *LeaseRevokeRequest:
@@ -123,9 +117,6 @@ func (s *Server) applyRequest(request any, wanted bool) outcome {
 	case *AlarmRequest:
 		s.process.Stir()
 		return s.applyAlarm(r)
-	case *AuthRequest:
-		s.process.Stir()
-		return s.access.apply(r, s.applied+1)
 	case *memberAttributes:
 		if m := s.cluster.members.find(r.MemberID); m != nil {
 			m.Name, m.ClientURLs = r.Name, r.ClientURLs

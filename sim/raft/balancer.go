@@ -38,7 +38,6 @@ type subConn struct {
 	dialing  bool
 	failures int
 	conn     *hardware.Conn
-	told     *claim // what the member knows of the client
 	cancel   func()
 	began    sim.Time
 	calls    []*call
@@ -132,7 +131,7 @@ func (sc *subConn) up(first *settings) {
 		sc.failed(err)
 		return
 	}
-	sc.dialing, sc.failures, sc.state, sc.drained, sc.pinged, sc.told = false, 0, ready, false, false, nil
+	sc.dialing, sc.failures, sc.state, sc.drained, sc.pinged = false, 0, ready, false, false
 	if c.config.KeepAliveTime > 0 {
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	}
@@ -269,10 +268,6 @@ func (sc *subConn) maybeClose() {
 func (sc *subConn) send(x *call) {
 	x.on = sc
 	sc.calls = append(sc.calls, x)
-	if claim := sc.client.claim; sc.told != claim {
-		sc.told = claim
-		sc.conn.Send(claim)
-	}
 	sc.conn.Send(&x.frame)
 	sc.awaitAck()
 }

@@ -25,7 +25,6 @@ const (
 type Client struct {
 	process *hardware.Process
 	config  ClientConfig
-	claim   *claim
 	conns   []*subConn
 	turn    int
 	lastID  uint64
@@ -39,9 +38,6 @@ type Client struct {
 // NewClient makes a client of process p; it begins to dial at once.
 func NewClient(p *hardware.Process, config ClientConfig) *Client {
 	c := &Client{process: p, config: config}
-	if config.CommonName != "" {
-		c.claim = &claim{commonName: config.CommonName}
-	}
 	for _, endpoint := range config.Endpoints {
 		c.conns = append(c.conns, &subConn{client: c, endpoint: endpoint})
 	}
@@ -302,16 +298,6 @@ func (x *call) failed(err error) {
 	again := code == DeadlineExceeded || code == Canceled ||
 		code == Unavailable && repeatable(x.frame.request) ||
 		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
-	if !x.stream && x.attempts < maxAttempts && x.client.outdated(err) {
-		x.client.authenticate(sim.Forever, func(err error) {
-			if err != nil {
-				x.finish(nil, err)
-			} else if !x.over {
-				x.retry = x.client.scope().After(x.wait(), "etcd client retry", x.try)
-			}
-		})
-		return
-	}
 	if x.stream || !again || x.attempts >= maxAttempts {
 		x.finish(nil, err)
 		return
@@ -359,9 +345,7 @@ func jittered(d time.Duration, perMille int64, r *sim.Stream) time.Duration {
 
 // repeatable reports whether a request may be sent again without doing something twice (client/v3/retry.go).
 func repeatable(request any) bool {
-	switch r := request.(type) {
-	case *AuthRequest:
-		return r.Method == UserGet || r.Method == UserList || r.Method == RoleGet || r.Method == RoleList
+	switch request.(type) {
 	case *RangeRequest, *LeaseTimeToLiveRequest, *LeaseLeasesRequest, *LeaseGrantRequest, *LeaseRevokeRequest,
 		*LeaseKeepAliveRequest, *MemberListRequest, *StatusRequest, *HashKVRequest, *SnapshotRequest, *MoveLeaderRequest,
 		*HealthRequest:

@@ -12,8 +12,6 @@ type ClientConfig struct {
 	KeepAliveTime    time.Duration // 0: off. kube-apiserver: 30s
 	KeepAliveTimeout time.Duration // kube-apiserver: 10s
 	Credentials      *Credentials  // nil: those of a client that is set up well, as an API server's
-	User, Password   string        // a token is got with them; both "": none
-	CommonName       string        // of its certificate: the user, where members ask for one and there is no token
 	Failed           func(Attempt) // told of each attempt that failed, as clientv3's log is; nil: nobody
 	// Unreachable is told of each attempt to connect that failed, as gRPC's log is; nil: nobody.
 	Unreachable func(endpoint string, err error)
@@ -38,37 +36,6 @@ func (c *Client) Do(p *sim.Proc, request any, within time.Duration) (any, error)
 		c.calls.Give(x)
 	}
 	return response, err
-}
-
-// Authenticate has the client known by its user and password, if it has them, as clientv3.New does. Errors:
-// ErrAuthFailed, and those of Do; a cluster that asks nobody who he is is none.
-func (c *Client) Authenticate(p *sim.Proc, within time.Duration) error {
-	f := sim.NewFuture[bool]()
-	c.authenticate(within, func(err error) { f.Resolve(true, err) })
-	_, err := f.Await(p, sim.Forever)
-	return err
-}
-
-func (c *Client) authenticate(within time.Duration, done func(error)) {
-	if c.config.User == "" || c.config.Password == "" {
-		done(nil)
-		return
-	}
-	request := &AuthRequest{Method: Authenticate, User: c.config.User, Password: c.config.Password}
-	start(c, request, within, func(r *AuthResponse, err error) {
-		if err == nil {
-			c.claim = &claim{token: r.Token, commonName: c.config.CommonName}
-		} else if err == ErrAuthNotEnabled {
-			err = nil
-		}
-		done(err)
-	})
-}
-
-// outdated reports whether a request is sent again after the client has made itself known anew.
-func (c *Client) outdated(err error) bool {
-	return err == ErrInvalidAuthToken || err == ErrAuthOldRevision ||
-		err == ErrUserEmpty && c.config.User != "" && c.config.Password != ""
 }
 
 func do[R any](c *Client, p *sim.Proc, request any, within time.Duration) (R, error) {

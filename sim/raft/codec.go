@@ -3,7 +3,6 @@ package raft
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 
 	"ksim/sim"
 )
@@ -24,8 +23,6 @@ const (
 	proposeAlarm
 	proposeMemberAttributes // what a member publishes of itself
 	proposeClusterVersion
-	proposeAuth   // a call of the Auth service, in JSON: they are rare
-	proposeSigned // another proposal, with on whose behalf it is made
 )
 
 // memberAttributes is what a member publishes of itself.
@@ -109,16 +106,6 @@ func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
 	case *clusterVersionSet:
 		e.head(proposeClusterVersion, id)
 		e.bytes([]byte(r.Version))
-	case *AuthRequest:
-		e.head(proposeAuth, id)
-		text, err := json.Marshal(r)
-		sim.Assert(err == nil, "a request cannot be encoded: %v", err) // cannot fail: strings and bytes
-		e.bytes(text)
-	case *signed:
-		e.head(proposeSigned, id)
-		e.bytes([]byte(r.user))
-		e.uint(r.revision)
-		return encodeProposal(e.b, id, r.request)
 	}
 	return e.b, len(e.b) + e.saved
 }
@@ -266,15 +253,6 @@ func decodeProposal(data []byte, memory *simpleTxn) (id uint64, request any) {
 		request = a
 	case proposeClusterVersion:
 		request = &clusterVersionSet{string(d.bytes())}
-	case proposeAuth:
-		r := &AuthRequest{}
-		err := json.Unmarshal(d.bytes(), r)
-		sim.Assert(err == nil, "a request cannot be decoded: %v", err)
-		request = r
-	case proposeSigned:
-		who := identity{string(d.bytes()), d.uint()}
-		_, inner := decodeProposal(d.b, memory)
-		request = &signed{who, inner}
 	}
 	return id, request
 }

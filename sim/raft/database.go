@@ -20,7 +20,6 @@ type Database struct {
 	store     *mvcc.Snapshot
 	cluster   *membership
 	alarms    []AlarmMember
-	auth      *authStore
 	index     uint64 // the consistent index: what is applied
 	term      uint64
 	confState *pb.ConfState
@@ -60,8 +59,7 @@ func (d *Database) Keys() int { return d.store.Len() }
 // etcd notes of itself.
 func (d *Database) Records() int {
 	const meta = 5 // consistent_index, term, confState, finishedCompactRev, storageVersion (storage/schema, v3.6)
-	return d.store.Versions() + len(d.cluster.members) + len(d.alarms) + len(d.auth.users) + len(d.auth.roles) +
-		meta
+	return d.store.Versions() + len(d.cluster.members) + len(d.alarms) + meta
 }
 
 // Version returns the storage version, as 3.6.0.
@@ -125,8 +123,7 @@ func (d *Database) metadata() pb.SnapshotMetadata {
 
 // restored makes the database that etcdutl snapshot restore writes for a new cluster.
 func (d *Database) restored(cluster *membership, bump int64, markCompacted bool) *Database {
-	fresh := &Database{store: d.store, cluster: cluster, version: d.version, term: 1, alarms: d.alarms,
-		auth: d.auth}
+	fresh := &Database{store: d.store, cluster: cluster, version: d.version, term: 1, alarms: d.alarms}
 	if bump > 0 || markCompacted {
 		fresh.store = d.store.Bumped(bump, markCompacted)
 	}
@@ -166,7 +163,7 @@ func (s *Server) save(db *Database) error {
 func (s *Server) openFiles(db *Database) {
 	if db == nil {
 		db = &Database{store: mvcc.New().Snapshot(), cluster: newMembership(), confState: &pb.ConfState{},
-			version: s.config.Version, auth: noUsers}
+			version: s.config.Version}
 	}
 	_ = s.process.Machine().Disk().WriteSync(s.config.dbPath(), &liveDatabase{s, db})
 	s.wal.log.Allocated = segmentSize

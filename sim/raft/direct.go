@@ -20,9 +20,7 @@ type Direct struct {
 
 // Metadata is what a client sends along with a request.
 type Metadata struct {
-	Token         uint64 // that Authenticate has given; 0: none
-	CommonName    string // of the client's certificate
-	RequireLeader bool   // a member without a leader refuses the request at once
+	RequireLeader bool // a member without a leader refuses the request at once
 }
 
 // Listener gets the messages of a stream, for which more is true, and then the answer to a request. It must not keep a
@@ -64,7 +62,7 @@ func (d *Direct) Draining() bool { return d.draining }
 func (d *Direct) Start(with Metadata, request any, listener Listener) uint64 {
 	if with != d.told {
 		d.told = with
-		d.conn.Send(&claim{token: with.Token, commonName: with.CommonName, requireLeader: with.RequireLeader})
+		d.conn.Send(with)
 	}
 	d.lastID++
 	d.calls[d.lastID] = listener

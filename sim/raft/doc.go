@@ -1,7 +1,7 @@
 // Package raft models etcd: members around the real raft library, write-ahead log, snapshots, multi-version store,
 // watches, leases, membership, and the client (clientv3). It knows keys and bytes and nothing of Kubernetes.
 //
-// It leaves out TLS between members, discovery, the v2 store, downgrades and corruption checks;
+// It leaves out TLS between members, users and roles, discovery, the v2 store, downgrades and corruption checks;
 // applying an entry takes no time, except while a member commits or defragments its database; a proxy, a gateway and
 // auto-compaction are not there.
 //

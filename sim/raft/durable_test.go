@@ -96,7 +96,6 @@ func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
 			func(s *Server) bool { return len(s.cluster.members) == 4 }},
 		"an alarm": {&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace},
 			func(s *Server) bool { return s.hasAlarm(AlarmNoSpace) }},
-		"a role": {&AuthRequest{Method: RoleAdd, Role: "r"}, func(s *Server) bool { return len(s.access.roles) == 1 }},
 	} {
 		for _, lost := range []string{"leader", "follower"} {
 			t.Run(name+", without the "+lost, func(t *testing.T) {

@@ -10,7 +10,6 @@ const (
 	InvalidArgument    Code = "InvalidArgument"
 	DeadlineExceeded   Code = "DeadlineExceeded"
 	NotFound           Code = "NotFound"
-	PermissionDenied   Code = "PermissionDenied"
 	ResourceExhausted  Code = "ResourceExhausted"
 	FailedPrecondition Code = "FailedPrecondition"
 	OutOfRange         Code = "OutOfRange"
@@ -18,7 +17,6 @@ const (
 	Internal           Code = "Internal"
 	Unavailable        Code = "Unavailable"
 	DataLoss           Code = "DataLoss"
-	Unauthenticated    Code = "Unauthenticated"
 )
 
 // Error is what a request failed with: a gRPC status. Errors of etcd itself are the values below (compare with ==).
@@ -89,26 +87,6 @@ var (
 	ErrCorrupt                = etcdError(DataLoss, "corrupt cluster")
 	ErrNotSupportedForLearner = etcdError(FailedPrecondition, "rpc not supported for learner")
 	ErrBadLeaderTransferee    = etcdError(FailedPrecondition, "bad leader transferee")
-)
-
-// Errors about users and roles.
-var (
-	ErrRootUserNotExist     = etcdError(FailedPrecondition, "root user does not exist")
-	ErrRootRoleNotExist     = etcdError(FailedPrecondition, "root user does not have root role")
-	ErrUserAlreadyExist     = etcdError(FailedPrecondition, "user name already exists")
-	ErrUserEmpty            = etcdError(InvalidArgument, "user name is empty")
-	ErrUserNotFound         = etcdError(FailedPrecondition, "user name not found")
-	ErrRoleAlreadyExist     = etcdError(FailedPrecondition, "role name already exists")
-	ErrRoleNotFound         = etcdError(FailedPrecondition, "role name not found")
-	ErrRoleEmpty            = etcdError(InvalidArgument, "role name is empty")
-	ErrAuthFailed           = etcdError(InvalidArgument, "authentication failed, invalid user ID or password")
-	ErrPermissionDenied     = etcdError(PermissionDenied, "permission denied")
-	ErrRoleNotGranted       = etcdError(FailedPrecondition, "role is not granted to the user")
-	ErrPermissionNotGranted = etcdError(FailedPrecondition, "permission is not granted to the role")
-	ErrAuthNotEnabled       = etcdError(FailedPrecondition, "authentication is not enabled")
-	ErrInvalidAuthToken     = etcdError(Unauthenticated, "invalid auth token")
-	ErrInvalidAuthMgmt      = etcdError(InvalidArgument, "invalid auth management")
-	ErrAuthOldRevision      = etcdError(InvalidArgument, "revision of auth store is old")
 )
 
 // Errors that are not etcd's own.

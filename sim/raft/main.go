@@ -189,7 +189,7 @@ func (s *Server) restart(db *Database) error {
 		base = db.index
 		s.store.Restore(db.store)
 		s.cluster = db.cluster.clone()
-		s.alarms, s.access.authStore = slices.Clone(db.alarms), db.auth
+		s.alarms = slices.Clone(db.alarms)
 		at := db.metadata()
 		s.raftLog.restart(&at)
 		s.applied, s.appliedAt, s.snapshotAt = db.index, db.term, db.index
@@ -268,10 +268,6 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.peers.server, s.peers.wire = s, wireOf(s.kernel)
 	s.proposals = proposals{server: s}
 	s.entries = entriesOf(s.kernel)
-	s.access.server, s.access.tokens = s, map[uint64]session{}
-	if s.access.authStore == nil {
-		s.access.authStore = noUsers
-	}
 	s.onSynced = s.synced
 	s.reads.server, s.watches.server, s.serving.server = s, s, s
 	s.lessor = lessor{server: s, expiry: map[int64]sim.Time{}}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,12 +31,10 @@ func (s *Server) maintain(call *serverCall, request any) {
 	case *DowngradeRequest:
 		s.reads.linearizable(readerFunc(func(err error) {
 			version := strings.TrimSuffix(s.cluster.version, ".0")
-			call.answer(&DowngradeResponse{s.header(), version}, firstError(err, s.checkDowngrade(r)))
+			call.answer(&DowngradeResponse{s.header(), version}, cmp.Or(err, s.checkDowngrade(r)))
 		}))
 	case *AlarmRequest:
 		s.propose(r, call) // also to list them
-	case *AuthRequest:
-		s.access.serve(call, r)
 	case *DefragmentRequest:
 		s.defragment(call)
 	case *SnapshotRequest:

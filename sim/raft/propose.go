@@ -58,14 +58,6 @@ func (s *Server) propose(request any, to answerer) {
 		to.answer(nil, ErrTooManyRequests)
 		return
 	}
-	if s.access.enabled {
-		with, err := s.access.sign(request, to)
-		if err != nil {
-			to.answer(nil, err)
-			return
-		}
-		request = with
-	}
 	id := s.proposals.nextID()
 	data, size := s.proposals.encode(id, request)
 	if size > s.config.MaxRequestBytes {

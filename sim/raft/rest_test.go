@@ -74,10 +74,9 @@ func TestWhatChangesAMemberWakesWhoeverChecksIt(t *testing.T) {
 		}
 	}
 	for name, happens := range map[string]func(g *group, c *Client){
-		"defragmentation":        asked(&DefragmentRequest{}),
-		"an alarm":               asked(&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace}),
-		"users and their rights": asked(&AuthRequest{Method: RoleAdd, Role: "r"}),
-		"a new member":           asked(&MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}),
+		"defragmentation": asked(&DefragmentRequest{}),
+		"an alarm":        asked(&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace}),
+		"a new member":    asked(&MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}),
 		"another leader": func(g *group, _ *Client) {
 			s := g.server(g.leader())
 			s.node.TransferLeader(s.peers.order[0].id)

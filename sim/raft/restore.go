@@ -106,8 +106,7 @@ func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte
 		txn.Put([]byte(key), value, 0)
 		txn.End()
 	}
-	return &Database{store: store.Snapshot(), cluster: newMembership(), confState: &pb.ConfState{}, version: version,
-		auth: noUsers}
+	return &Database{store: store.Snapshot(), cluster: newMembership(), confState: &pb.ConfState{}, version: version}
 }
 
 // Joined is a member of a cluster that has grown from its first member.

@@ -29,24 +29,24 @@ type serving struct {
 
 // clientConn is a client's connection, at the member.
 type clientConn struct {
-	serving *serving
-	conn    *hardware.Conn
-	calls   []*serverCall
-	from    *claim // what the client says of itself; nil: nothing
-	closed  bool
+	serving  *serving
+	conn     *hardware.Conn
+	calls    []*serverCall
+	metadata Metadata // applies to the requests that follow
+	closed   bool
 }
 
 // serverCall is a request under way.
 type serverCall struct {
-	conn    *clientConn
-	id      uint64
-	request any
-	from    *claim // what the client said of itself when it sent the request; nil: nothing
-	began   sim.Time
-	watch   *watchStream
-	done    bool
-	reply   serverAnswer
-	writes  proposal // what the request proposes, if it does
+	conn     *clientConn
+	id       uint64
+	request  any
+	metadata Metadata
+	began    sim.Time
+	watch    *watchStream
+	done     bool
+	reply    serverAnswer
+	writes   proposal // what the request proposes, if it does
 }
 
 // answerer is who waits for the outcome of a request: a call, or whoever wants to know.
@@ -181,11 +181,11 @@ func (cc *clientConn) receive(msg any) {
 	case *clientRequest:
 		call := cc.serving.calls.Take()
 		call.conn, call.id, call.request, call.began = cc, m.id, m.request, cc.serving.server.kernel.Now()
-		call.from = cc.from
+		call.metadata = cc.metadata
 		cc.calls = append(cc.calls, call)
 		cc.serving.server.dispatch(call, m.request)
-	case *claim:
-		cc.from = m
+	case Metadata:
+		cc.metadata = m
 	case *clientCancel:
 		for _, call := range cc.calls {
 			if call.id == m.id {
@@ -270,9 +270,6 @@ func (s *Server) dispatch(call *serverCall, request any) {
 		call.answer(nil, ErrNoLeader)
 		return
 	}
-	if s.access.enabled && !s.access.enter(call, request) {
-		return
-	}
 	switch r := request.(type) {
 	case *RangeRequest:
 		s.read(call, r.Serializable)
@@ -313,7 +310,7 @@ func (s *Server) dispatch(call *serverCall, request any) {
 // requiresLeader reports whether the client has asked with clientv3.WithRequireLeader.
 func (c *serverCall) requiresLeader() bool {
 	r, watches := c.request.(*WatchRequest)
-	return watches && r.RequireLeader || c.from != nil && c.from.requireLeader
+	return watches && r.RequireLeader || c.metadata.RequireLeader
 }
 
 // servedByLearner reports whether a learner, too, answers the request (isRPCSupportedForLearner).
@@ -363,12 +360,6 @@ func (c *serverCall) read() {
 
 func (c *serverCall) readNow() {
 	s := c.conn.serving.server
-	if s.access.enabled {
-		if err := s.access.allowsCall(c); err != nil {
-			c.answer(nil, err)
-			return
-		}
-	}
 	if r, ok := c.request.(*TxnRequest); ok {
 		response, err := s.txn(r, true)
 		c.answer(response, err)

@@ -63,9 +63,8 @@ type Server struct {
 	confState  *pb.ConfState
 	alarms     []AlarmMember
 	alarmed    sim.EventID // what led to the last of them
-	access     access
-	unapplied  []pb.Entry // committed, but applying is blocked
-	blocked    bool       // the database is being committed or defragmented
+	unapplied  []pb.Entry  // committed, but applying is blocked
+	blocked    bool        // the database is being committed or defragmented
 	backend    backend
 	snapshotAt uint64    // applied index of the newest snapshot on disk
 	saving     bool      // a snapshot is being written
@@ -337,7 +336,6 @@ func (s *Server) restore(at *pb.SnapshotMetadata) {
 func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
 	s.cluster = db.cluster.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
-	s.access.authStore = db.auth
 	s.applied, s.appliedAt = at.Index, at.Term
 	s.committed = max(s.committed, s.applied)
 	s.confState = &at.ConfState
@@ -349,8 +347,8 @@ func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
 // database is the member's state as it is now.
 func (s *Server) database() *Database {
 	return &Database{store: s.store.Snapshot(), cluster: s.cluster.clone(),
-		alarms: append([]AlarmMember(nil), s.alarms...), auth: s.access.authStore,
-		index: s.applied, term: s.appliedAt, confState: s.confState, version: s.config.Version}
+		alarms: append([]AlarmMember(nil), s.alarms...),
+		index:  s.applied, term: s.appliedAt, confState: s.confState, version: s.config.Version}
 }
 
 // maybeSnapshot writes a snapshot every --snapshot-count entries and lets go of old entries.

@@ -105,20 +105,6 @@ func (s *Server) machineOf(x *peer) *hardware.Machine {
 	return s.process.Machine().Datacenter().Machine(host)
 }
 
-// tellAccess tells that authentication was switched on or off.
-func (s *Server) tellAccess() {
-	line, logged := "auth/store.go:320", "disabled authentication"
-	reason, text := "AuthDisabled", "authentication is disabled: every client may do everything"
-	if s.access.enabled {
-		line, logged = "auth/store.go:297", "enabled authentication"
-		reason, text = "AuthEnabled", "authentication is enabled: clients may do only what their roles allow"
-	}
-	s.log.info(line, logged)
-	if s.isLeader() {
-		s.emit(sim.Story, reason, text)
-	}
-}
-
 func (s *Server) tellQuorumLost() {
 	if s.quorumLost || len(s.cluster.members) < 2 {
 		return

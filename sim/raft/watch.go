@@ -57,19 +57,12 @@ func (w *watch) forget() {
 	c.watches = slices.DeleteFunc(c.watches, func(other *watch) bool { return other == w })
 }
 
-// open opens a stream, for which clientv3 always gets a new token.
+// open opens a stream.
 func (w *watch) open() {
 	w.broken = false
-	w.client.authenticate(sim.Forever, func(err error) {
-		if err != nil {
-			w.ended(nil, err)
-		} else if w.on != nil {
-			w.stream()
-		}
-	})
-}
-
-func (w *watch) stream() {
+	if w.on == nil {
+		return
+	}
 	c := w.client
 	request := w.request
 	request.StartRevision = w.next

@@ -37,7 +37,7 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	if len(r.Key) == 0 { // \x00 is the smallest key
 		r.Key = []byte{0}
 	}
-	if reason := w.refusal(call, r); reason != "" {
+	if reason := w.refusal(r); reason != "" {
 		call.stream(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: reason})
 		call.answer(nil, nil)
 		return
@@ -53,14 +53,9 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 }
 
 // refusal returns why a watch is not opened; "": it is.
-func (w *watchServer) refusal(call *serverCall, r *WatchRequest) string {
+func (w *watchServer) refusal(r *WatchRequest) string {
 	if r.StartRevision < 0 {
 		return ErrCompacted.Text
-	}
-	if access := &w.server.access; access.enabled { // it is looked at once: open watches go on, whatever is changed
-		if err := access.allowsCall(call); err != nil {
-			return Status(err)
-		}
 	}
 	if end := lastKey(r.Key, r.RangeEnd); end != nil && bytes.Compare(r.Key, end) >= 0 {
 		return "mvcc: watcher range is empty"
@@ -207,4 +202,15 @@ func (w *watchServer) Run() {
 		}
 	}
 	w.lookAgain()
+}
+
+// lastKey is the first key after a range; nil: there is none.
+func lastKey(key, end []byte) []byte {
+	switch {
+	case len(end) == 0: // one key
+		return append(bytes.Clone(key), 0)
+	case string(end) == "\x00":
+		return nil
+	}
+	return end
 }

@@ -3,6 +3,7 @@ package files
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/bbolt"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -83,6 +85,25 @@ func TestObjectsOfASnapshot(t *testing.T) {
 	for i := range want {
 		assert.Regexp(t, want[i], found[i])
 	}
+}
+
+func TestASnapshotWithAuthenticationGetsANote(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	data := snapshotOf("/registry/configmaps/n/a", `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}`)
+	require.NoError(t, os.WriteFile(file, data[:len(data)-sha256.Size], 0o600))
+	readWithAuthEnabled := func(value byte) string {
+		db, err := bbolt.Open(file, 0o600, nil)
+		require.NoError(t, err)
+		require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
+			return tx.Bucket([]byte("auth")).Put([]byte("authEnabled"), []byte{value})
+		}))
+		require.NoError(t, db.Close())
+		text, err := Read(file, Most)
+		require.NoError(t, err)
+		return string(text)
+	}
+	assert.Contains(t, readWithAuthEnabled(1), "# the snapshot has authentication enabled")
+	assert.NotContains(t, readWithAuthEnabled(0), "authentication")
 }
 
 func TestLimitsOfASnapshot(t *testing.T) {

@@ -38,7 +38,7 @@ func newKeys() (*keys, error) {
 	server, serverErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "localhost"},
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, authority)
-	client, clientErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: outside.CommonName},
+	client, clientErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "kubernetes-admin"},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, authority)
 	if err := errors.Join(serverErr, clientErr); err != nil {
 		return nil, err

@@ -24,7 +24,6 @@ reads:
   - kubectl (get|describe|logs|top|explain|events|version|cluster-info|api-resources|api-versions|diff|options)( |$)
   - kubectl (auth (can-i|whoami)|config (view|current-context|get-contexts|get-clusters|get-users)|rollout history)( |$)
   - etcdctl (get|version|endpoint (health|status|hashkv)|member list|alarm list|lease (list|timetolive))( |$)
-  - etcdctl (user|role) (get|list)( |$)
   - etcdutl (version|snapshot status|hashkv)( |$)
   - kubeadm (version|certs check-expiration|token list|upgrade plan|config (print|images list))( |$)
   - systemctl (status|show|cat|list-[a-z]+|is-[a-z]+|get-default)( |$)

@@ -69,6 +69,14 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 		return nil, errors.New(strings.Join(append([]string{"the etcd snapshot has no Kubernetes objects that ksim can read"},
 			text.LeftOut()...), "; "))
 	}
+	authEnabled, err := dbfile.AuthEnabled(file, size)
+	if err != nil {
+		return nil, err
+	}
+	if authEnabled {
+		text.LeaveOut("the snapshot has authentication enabled, and a real restore keeps that; etcd's %s are left out",
+			"users and roles")
+	}
 	return text.Text(), nil
 }
 

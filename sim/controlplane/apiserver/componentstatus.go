@@ -80,7 +80,7 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 		healthy = `{"health":"true"}`
 	}
 	for i, endpoint := range s.options.etcdServers {
-		client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: []string{endpoint}, CommonName: s.etcdUser()})
+		client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: []string{endpoint}})
 		if _, err := client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, componentProbeLimit); err != nil {
 			add(fmt.Sprintf("etcd-%d", i), false, "", err.Error())
 		} else {

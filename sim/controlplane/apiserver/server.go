@@ -173,7 +173,7 @@ func (s *Server) etcdEndpoints() []string {
 
 func connectEtcd(s *Server) etcdClient {
 	client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: s.etcdEndpoints(),
-		KeepAliveTime: etcdKeepAliveTime, KeepAliveTimeout: etcdKeepAliveTimeout, CommonName: s.etcdUser(),
+		KeepAliveTime: etcdKeepAliveTime, KeepAliveTimeout: etcdKeepAliveTimeout,
 		Unreachable: func(endpoint string, err error) { s.process.Log(etcdUnreachable{endpoint, err}) }})
 	s.process.Needs(client.Silence)
 	return client
@@ -188,16 +188,6 @@ type etcdUnreachable struct {
 func (u etcdUnreachable) String() string {
 	return fmt.Sprintf("[core] grpc: addrConn.createTransport failed to connect to {Addr: %q}. Err: connection error: "+
 		"desc = %q", u.endpoint, u.err)
-}
-
-// etcdUser is who the server is for etcd if that asks: the common name of --etcd-certfile's certificate.
-func (s *Server) etcdUser() string {
-	text, err := s.process.ReadFile(s.options.etcdCertFile)
-	if err != nil {
-		return ""
-	}
-	certificate, _ := hardware.ParseCertificate(text) // without a name it is nobody
-	return certificate.Subject
 }
 
 // buildRegistries makes the storage of every resource; the caches begin to fill at once.

@@ -2,13 +2,12 @@ package etcdapi
 
 import (
 	"slices"
-	"strconv"
 
 	"ksim/sim/raft"
 )
 
 // answer sends a member's response in the shape that it has on the wire. Responses are shared, so it changes copies.
-func (r *rpc) answer(request, response any) {
+func (r *rpc) answer(response any) {
 	switch m := response.(type) {
 	case *raft.SnapshotResponse:
 		r.sendSnapshot(m)
@@ -38,8 +37,6 @@ func (r *rpc) answer(request, response any) {
 		if !r.member.Since(6) {
 			response = &raft.HashKVResponse{Header: m.Header, Hash: m.Hash, CompactRevision: m.CompactRevision}
 		}
-	case *raft.AuthResponse:
-		response = authAnswer(request.(*raft.AuthRequest).Method, m)
 	}
 	r.send(response)
 }
@@ -99,16 +96,4 @@ func (r *rpc) status(from *raft.StatusResponse) *statusResponse {
 		s.RaftAppliedIndex, s.Errors, s.DBSizeInUse = 0, nil, 0
 	}
 	return s
-}
-
-func authAnswer(method raft.AuthMethod, m *raft.AuthResponse) any {
-	switch method {
-	case raft.AuthStatus:
-		return &authStatusResponse{*m}
-	case raft.RoleGet:
-		return &roleResponse{*m}
-	case raft.Authenticate:
-		return &namesResponse{m.Header, []string{tokenPrefix + strconv.FormatUint(m.Token, 10)}}
-	}
-	return &namesResponse{m.Header, slices.Concat(m.Users, m.Roles)}
 }

@@ -1,8 +1,8 @@
 // Package etcdapi speaks etcd's gRPC for real clients, and the plain HTTP that a member answers on the same port.
 //
 // Models etcd's client port as a real client sees it (api/etcdserverpb/rpc.proto and server/etcdserver/api/v3rpc,
-// v3.6). Leaves out: enabling a downgrade, RangeStream, the lock, election and health services (etcdctl does not use
-// them), the JSON gateway, metrics.
+// v3.6). Leaves out: users and roles, enabling a downgrade, RangeStream, the lock, election and health services
+// (etcdctl does not use them), the JSON gateway, metrics.
 //
 // The package only translates: every answer comes from the simulated member, over the simulated connection. It has its
 // own small codec, because the package of etcd's messages brings the gRPC runtime with it.
@@ -12,8 +12,6 @@ package etcdapi
 
 import (
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 
 	"ksim/sim"
@@ -102,28 +100,29 @@ func (r *rpc) serve(p *sim.Proc) error {
 	case "Lease/LeaseKeepAlive":
 		return r.stream(p, r.keepAlive)
 	}
-	message := requestOf(name)
-	if message == nil {
+	if strings.HasPrefix(name, "Auth/") {
+		return unimplemented("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
+	}
+	request := requestOf(name)
+	if request == nil {
 		return unimplemented("ksim does not model %s", r.URL)
 	}
-	if ok, err := r.receive(p, message); err != nil {
+	if ok, err := r.receive(p, request); err != nil {
 		return err
 	} else if !ok {
 		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
 	}
-	request, err := forMember(name, message)
-	if err == nil && r.read {
-		err = checkValues(api.CodecOf(p.Kernel()), request)
-	}
-	if err != nil {
-		return err
+	if r.read {
+		if err := checkValues(api.CodecOf(p.Kernel()), request); err != nil {
+			return err
+		}
 	}
 	if change := changeOf(request); change != "" {
 		r.Changes(change)
 	}
 	response, err := r.member.Do(p, r.metadata, request)
 	if err == nil && r.Heard() {
-		r.answer(request, response)
+		r.answer(response)
 	}
 	return err
 }
@@ -181,23 +180,9 @@ func (r *rpc) keepAlive(p *sim.Proc) error {
 	}
 }
 
-// tokenPrefix stands for the 16 random letters with which etcd's simple tokens begin. The index of an entry follows.
-const tokenPrefix = "ksimSimpleTokens."
-
-// metadataOf reads the token and the demand for a leader (api/v3rpc/rpctypes/md.go and metadatafields.go).
+// metadataOf reads whether the client demands a leader (api/v3rpc/rpctypes/md.go).
 func metadataOf(h outside.Header) raft.Metadata {
-	m := raft.Metadata{CommonName: outside.CommonName, RequireLeader: h.Get("Hasleader") == "true"}
-	token := h.Get("Token")
-	if token == "" {
-		token = strings.TrimPrefix(h.Get("Authorization"), "Bearer ")
-	}
-	if token != "" {
-		index, ours := strings.CutPrefix(token, tokenPrefix)
-		if m.Token, _ = strconv.ParseUint(index, 10, 64); !ours || m.Token == 0 {
-			m.Token = math.MaxUint64 // no member has given this one
-		}
-	}
-	return m
+	return raft.Metadata{RequireLeader: h.Get("Hasleader") == "true"}
 }
 
 func unimplemented(format string, args ...any) error {
@@ -222,8 +207,8 @@ func trailerOf(err error) outside.Header {
 		}
 	}
 	codes := map[raft.Code]string{raft.Canceled: "1", raft.Unknown: "2", raft.InvalidArgument: "3",
-		raft.DeadlineExceeded: "4", raft.NotFound: "5", raft.PermissionDenied: "7", raft.ResourceExhausted: "8",
+		raft.DeadlineExceeded: "4", raft.NotFound: "5", raft.ResourceExhausted: "8",
 		raft.FailedPrecondition: "9", raft.OutOfRange: "11", raft.Unimplemented: "12", raft.Internal: "13",
-		raft.Unavailable: "14", raft.DataLoss: "15", raft.Unauthenticated: "16"}
+		raft.Unavailable: "14", raft.DataLoss: "15"}
 	return outside.Header{"Grpc-Status": {codes[raft.CodeOf(err)]}, "Grpc-Message": {escaped.String()}}
 }

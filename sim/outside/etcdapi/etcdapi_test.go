@@ -247,25 +247,12 @@ func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
 	assert.Equal(t, 20, r.connected)
 }
 
-func TestEachCallOfAConnectionHasItsOwnToken(t *testing.T) {
-	r := newRig(t, 3)
-	r.must("Auth/UserAdd", msg(1, "root", 2, "secret"))
-	r.must("Auth/UserGrantRole", msg(1, "root", 2, "root"))
-	r.must("Auth/AuthEnable", "")
-	token := r.must("Auth/Authenticate", msg(1, "root", 2, "secret"))[2:]
-	with, without := r.open("KV/Range", "Token", token), r.open("KV/Range")
-	for _, a := range []*answer{with, without} { // the second arrives while the first waits for its read
-		r.clients.Receive(&outside.Message{Does: outside.Send, Connection: 1, Call: a.call, Body: msg(1, "a")})
-	}
-	r.run(time.Second)
-	assert.Equal(t, []string{"0", "3 etcdserver: user name is empty"}, []string{with.status, without.status})
-	assert.Equal(t, "16 etcdserver: invalid auth token", r.call("KV/Range", msg(1, "a"), "Token", "x.1").status)
-}
-
 func TestRefusalsNameTheirReason(t *testing.T) {
 	r := newRig(t, 3)
 	for _, c := range [][3]string{
 		{"KV/Other", "", "12 ksim does not model /etcdserverpb.KV/Other"},
+		{"Auth/AuthEnable", "",
+			"12 ksim does not model etcd's users and roles (Auth/AuthEnable); use only the client certificate"},
 		{"KV/RangeStream", "", "12 unknown method RangeStream for service etcdserverpb.KV"},
 		{"KV/Range", msg(1, "a", 5, 256), "3 etcdserver: invalid sort option"},
 		{"KV/Range", msg(1, 5), "13 grpc: error unmarshalling request: proto: wrong wireType = 0"},
@@ -306,8 +293,7 @@ func TestRandomRequestsBreakNothingAndNeedNoListener(t *testing.T) {
 	methods := strings.Fields("KV/Range KV/Put KV/DeleteRange KV/Txn KV/Txn KV/Txn KV/Compact Watch/Watch " +
 		"Lease/LeaseGrant Lease/LeaseRevoke Lease/LeaseKeepAlive Lease/LeaseTimeToLive Lease/LeaseLeases " +
 		"Cluster/MemberAdd Cluster/MemberUpdate Cluster/MemberRemove Cluster/MemberPromote Maintenance/Hash " +
-		"Maintenance/HashKV Maintenance/Downgrade Maintenance/MoveLeader Auth/UserAdd Auth/UserGet Auth/RoleAdd " +
-		"Auth/RoleGrantPermission Auth/RoleRevokePermission Auth/RoleGet Auth/UserChangePassword")
+		"Maintenance/HashKV Maintenance/Downgrade Maintenance/MoveLeader")
 	play := func(heard bool) string {
 		r, random := newRig(t, 3), rand.New(rand.NewPCG(1, 2))
 		if !heard {

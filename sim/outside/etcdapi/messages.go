@@ -42,28 +42,6 @@ type (
 		Blob           []byte
 		Version        string
 	}
-
-	// authMessage has the fields of all requests of the Auth service.
-	authMessage struct {
-		raft.AuthRequest
-		Options        userOptions
-		HashedPassword string
-		Key, RangeEnd  []byte
-	}
-	userOptions      struct{ NoPassword bool }
-	userRequest      struct{ authMessage }
-	userAddRequest   struct{ authMessage }
-	userRoleRequest  struct{ authMessage }
-	roleRequest      struct{ authMessage }
-	roleRangeRequest struct{ authMessage }
-
-	authStatusResponse struct{ raft.AuthResponse }
-	roleResponse       struct{ raft.AuthResponse }
-	// namesResponse is the answer with users, with roles or with one token.
-	namesResponse struct {
-		Header raft.ResponseHeader
-		Names  []string
-	}
 )
 
 // filter is the kind of event that a watch leaves out.
@@ -75,7 +53,7 @@ const (
 )
 
 // layoutOf names the fields of a message in the order of their numbers, from 1. Name=N gives a field another number.
-// The numbers are those of api/etcdserverpb/rpc.proto, api/mvccpb/kv.proto and api/authpb/auth.proto (v3.6).
+// The numbers are those of api/etcdserverpb/rpc.proto and api/mvccpb/kv.proto (v3.6).
 func layoutOf(message any) string {
 	switch message.(type) {
 	case *empty, *raft.LeaseLeasesRequest, *raft.StatusRequest, *raft.DefragmentRequest, *raft.HashRequest,
@@ -174,35 +152,6 @@ func clusterLayoutOf(message any) string {
 	case *raft.DowngradeResponse:
 		return "Header Version"
 	}
-	return authLayoutOf(message)
-}
-
-// authLayoutOf is layoutOf for the Auth service.
-func authLayoutOf(message any) string {
-	switch message.(type) {
-	case *authMessage:
-		return ""
-	case *userRequest:
-		return "User Password HashedPassword"
-	case *userAddRequest:
-		return "User Password Options HashedPassword"
-	case *userOptions:
-		return "NoPassword"
-	case *userRoleRequest:
-		return "User Role"
-	case *roleRequest:
-		return "Role Permission"
-	case *roleRangeRequest:
-		return "Role Key RangeEnd"
-	case *raft.Permission:
-		return "Type Key RangeEnd"
-	case *authStatusResponse:
-		return "Header Enabled AuthRevision"
-	case *roleResponse:
-		return "Header Permissions"
-	case *namesResponse:
-		return "Header Names"
-	}
 	panic(fmt.Sprintf("%T has no layout", message))
 }
 
@@ -224,8 +173,6 @@ func checkEnum(enum any, n uint64) error {
 		last = uint64(raft.AlarmCorrupt)
 	case raft.DowngradeAction:
 		last = uint64(raft.DowngradeCancel)
-	case raft.PermissionType:
-		last = uint64(raft.PermissionReadWrite)
 	case filter:
 		last = uint64(noDelete)
 	}

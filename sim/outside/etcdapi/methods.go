@@ -58,18 +58,6 @@ func requestOf(method string) any {
 		return &raft.MoveLeaderRequest{}
 	case "Maintenance/Downgrade":
 		return &raft.DowngradeRequest{}
-	case "Auth/AuthEnable", "Auth/AuthDisable", "Auth/AuthStatus", "Auth/UserList", "Auth/RoleList":
-		return &authMessage{}
-	case "Auth/Authenticate", "Auth/UserGet", "Auth/UserDelete", "Auth/UserChangePassword":
-		return &userRequest{}
-	case "Auth/UserAdd":
-		return &userAddRequest{}
-	case "Auth/UserGrantRole", "Auth/UserRevokeRole":
-		return &userRoleRequest{}
-	case "Auth/RoleAdd", "Auth/RoleGet", "Auth/RoleDelete", "Auth/RoleGrantPermission":
-		return &roleRequest{}
-	case "Auth/RoleRevokePermission":
-		return &roleRangeRequest{}
 	}
 	return nil
 }
@@ -82,7 +70,7 @@ func (r *rpc) checkMethod(method string) error {
 		minor = 3
 	case "Cluster/MemberPromote":
 		minor = 4
-	case "Maintenance/Downgrade", "Auth/AuthStatus":
+	case "Maintenance/Downgrade":
 		minor = 5
 	case "KV/RangeStream":
 		minor = 7
@@ -92,25 +80,6 @@ func (r *rpc) checkMethod(method string) error {
 	}
 	service, name, _ := strings.Cut(method, "/")
 	return unimplemented("unknown method %s for service etcdserverpb.%s", name, service)
-}
-
-func (m *authMessage) auth() *authMessage { return m }
-
-// forMember returns the request that the member gets for a message.
-func forMember(method string, message any) (any, error) {
-	auth, ok := message.(interface{ auth() *authMessage })
-	if !ok {
-		return message, nil
-	}
-	m := auth.auth()
-	if m.HashedPassword != "" {
-		return nil, unimplemented("ksim does not model hashedPassword: send the password")
-	}
-	m.Method, m.NoPassword = raft.AuthMethod(strings.TrimPrefix(method, "Auth/")), m.Options.NoPassword
-	if m.Method == raft.RoleRevokePermission {
-		m.Permission = raft.Permission{Key: m.Key, RangeEnd: m.RangeEnd}
-	}
-	return &m.AuthRequest, nil
 }
 
 // checkValues refuses a request that may store a value which the simulated API servers cannot read or would refuse.
@@ -168,11 +137,6 @@ func changeOf(request any) string {
 		return "defrag"
 	case *raft.AlarmRequest:
 		return [...]string{"", "alarm raise " + r.Alarm.String(), "alarm disarm"}[r.Action]
-	case *raft.AuthRequest:
-		if !slices.Contains([]raft.AuthMethod{raft.Authenticate, raft.AuthStatus, raft.UserGet, raft.UserList,
-			raft.RoleGet, raft.RoleList}, r.Method) {
-			return strings.TrimSpace(string(r.Method) + " " + printable([]byte(cmp.Or(r.User, r.Role))))
-		}
 	}
 	return ""
 }

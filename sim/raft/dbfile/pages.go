@@ -3,6 +3,7 @@ package dbfile
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -196,6 +197,8 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("the etcd snapshot is damaged: "+format, args...)
 }
 
+var errNoBucket = errors.New("the file is a bbolt database, but not an etcd snapshot: it has no bucket")
+
 // bucket calls fn for each record of a bucket, in order.
 func (r *pageReader) bucket(name string, fn func(record) error) error {
 	var bucket []byte
@@ -209,7 +212,7 @@ func (r *pageReader) bucket(name string, fn func(record) error) error {
 	case err != nil:
 		return err
 	case len(bucket) < bucketSize:
-		return fmt.Errorf("the file is a bbolt database, but not an etcd snapshot: it has no bucket %q", name)
+		return fmt.Errorf("%w %q", errNoBucket, name)
 	case decode[uint64](bucket) != 0:
 		return r.tree(decode[uint64](bucket), 0, fn)
 	}

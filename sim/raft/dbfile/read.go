@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 
@@ -50,6 +51,26 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 		}
 		return fn(c)
 	})
+}
+
+// AuthEnabled reports whether a file comes from a cluster in which "etcdctl auth enable" was in effect
+// (server/storage/schema/auth.go, v3.6). Errors: the file is damaged.
+func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
+	pages, err := openPages(file, size)
+	if err != nil {
+		return false, err
+	}
+	enabled := false
+	err = pages.bucket("auth", func(r record) error {
+		if string(r.key) == "authEnabled" {
+			enabled = bytes.Equal(r.value, []byte{1})
+		}
+		return nil
+	})
+	if errors.Is(err, errNoBucket) {
+		return false, nil
+	}
+	return enabled, err
 }
 
 // checkHash compares a file with the hash at its end, if it has one (client/v3/snapshot/v3_snapshot.go hasChecksum).

@@ -24,8 +24,7 @@ import (
 )
 
 // Models the file of an etcd snapshot (server/storage/schema, server/storage/mvcc/revision.go, v3.6). Leaves out: free
-// pages and bytes that are only counted, so the file is smaller than the member says; the passwords of etcd's users,
-// who can only sign in with a certificate after a real restore.
+// pages and bytes that are only counted, so the file is smaller than the member says.
 
 // Write returns the file that etcdctl snapshot save stores of a database. Its last 32 bytes are the SHA-256 of the
 // others. convert returns what the file has in the place of a value; nil: the value itself.
@@ -34,9 +33,12 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		convert = func(value []byte) []byte { return value }
 	}
 	c := db.Contents()
-	buckets := authBuckets(c)
-	buckets["key"], buckets["meta"] = versions(c.Store, convert), meta(c, db.Version())
-	for _, name := range []string{"alarm", "cluster", "lease", "members", "members_removed"} {
+	buckets := map[string][]record{
+		"key":  versions(c.Store, convert),
+		"meta": meta(c, db.Version()),
+		"auth": {named("authRevision", bigEndian(1))}, // the revision of an auth store that was never changed
+	}
+	for _, name := range []string{"alarm", "authRoles", "authUsers", "cluster", "lease", "members", "members_removed"} {
 		buckets[name] = nil
 	}
 	put := func(bucket string, key, value []byte) {
@@ -126,33 +128,6 @@ func meta(c *raft.Contents, version string) []record {
 		records = append(records, named("storageVersion", []byte(version)))
 	}
 	return records
-}
-
-// authBuckets returns the buckets of users and roles (api/authpb/auth.proto).
-func authBuckets(c *raft.Contents) map[string][]record {
-	auth := []record{named("authRevision", bigEndian(c.AuthRevision))}
-	if c.AuthEnabled {
-		auth = append(auth, named("authEnabled", []byte{1}))
-	}
-	var users, roles []record
-	for _, u := range c.Users {
-		user := message{}.bytes(1, []byte(u.Name))
-		for _, role := range u.Roles {
-			user = user.bytes(3, []byte(role))
-		}
-		if u.NoPassword {
-			user = user.bytes(4, message{}.number(1, 1))
-		}
-		users = append(users, named(u.Name, user))
-	}
-	for _, r := range c.Roles {
-		role := message{}.bytes(1, []byte(r.Name))
-		for _, p := range r.Permissions {
-			role = role.bytes(2, message{}.number(1, int64(p.Type)).bytes(2, p.Key).bytes(3, p.RangeEnd))
-		}
-		roles = append(roles, named(r.Name, role))
-	}
-	return map[string][]record{"auth": auth, "authUsers": users, "authRoles": roles}
 }
 
 func named(key string, value []byte) record { return record{key: []byte(key), value: value} }

@@ -174,10 +174,7 @@ func (r *perfRun) cleanUp(compact, defrag bool) error {
 	}
 	for _, endpoint := range r.spec.endpoints {
 		r.Printf("Defragmenting %q\n", endpoint)
-		client, err := r.dial(r.proc, r.spec, endpoint)
-		if err != nil {
-			return err
-		}
+		client := r.dial(r.spec, endpoint)
 		if _, err := client.Defragment(r.proc, forever); err != nil {
 			return err
 		}

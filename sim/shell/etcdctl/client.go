@@ -100,9 +100,6 @@ func (c *ctl) environment(cmd *command) error {
 type spec struct {
 	endpoints   []string
 	credentials raft.Credentials
-	commonName  string // of the client's certificate
-	user        string
-	password    string
 	logger      string
 }
 
@@ -125,19 +122,14 @@ func (c *ctl) configure(cmd *command) (*spec, error) {
 	switch {
 	case g.discovery != "":
 		return nil, exitf(exitError, "--discovery-srv is not modelled by ksim")
+	case g.user != "":
+		return nil, exitf(exitError, "--user is not modelled by ksim: use only --cacert, --cert and --key")
+	case g.password != "":
+		return nil, exitf(exitError, "--password is not modelled by ksim: use only --cacert, --cert and --key")
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):
 		return nil, exitf(exitBadFeature, "unsupported output format")
 	}
-	s := &spec{logger: "etcd-client", user: g.user, password: g.password}
-	if g.user != "" && g.password == "" {
-		var found bool
-		if s.user, s.password, found = strings.Cut(g.user, ":"); !found {
-			var err error
-			if s.password, err = c.readPassword("Password: "); err != nil {
-				return nil, err
-			}
-		}
-	}
+	s := &spec{logger: "etcd-client"}
 	for _, e := range g.endpoints {
 		s.endpoints = append(s.endpoints, strings.TrimSpace(e))
 	}
@@ -169,7 +161,7 @@ func (c *ctl) readCertificates(s *spec) error {
 		case string(key) != string(hardware.PrivateKey(own.Subject)):
 			return errors.New("tls: private key does not match public key")
 		}
-		to.SignedBy, s.commonName = own.Issuer, own.Subject
+		to.SignedBy = own.Issuer
 	}
 	if g.ca != "" {
 		ca, err := c.certificate(g.ca)
@@ -204,8 +196,8 @@ func (c *ctl) read(name string) ([]byte, error) {
 	return text, nil
 }
 
-// dial makes a client of some of the endpoints, known to them by the user's name and password if there are any.
-func (c *ctl) dial(p *sim.Proc, s *spec, endpoints ...string) (*raft.Client, error) {
+// dial makes a client of some of the endpoints.
+func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 	credentials := s.credentials
 	if len(endpoints) > 0 { // the first one's scheme decides (client/v3/internal/endpoint)
 		scheme, _, found := strings.Cut(endpoints[0], "://")
@@ -214,13 +206,9 @@ func (c *ctl) dial(p *sim.Proc, s *spec, endpoints ...string) (*raft.Client, err
 		}
 	}
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
-	client := raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
-		KeepAliveTimeout: c.global.keepAliveOut, Credentials: &credentials, CommonName: s.commonName, User: s.user,
-		Password: s.password, Failed: func(a raft.Attempt) { c.logAttempt(s, first, a) }})
-	if err := client.Authenticate(p, c.global.dial); err != nil {
-		return nil, &exit{exitBadConnection, err}
-	}
-	return client, nil
+	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
+		KeepAliveTimeout: c.global.keepAliveOut, Credentials: &credentials,
+		Failed: func(a raft.Attempt) { c.logAttempt(s, first, a) }})
 }
 
 // connect makes the client of a command from its flags.
@@ -234,10 +222,7 @@ func (c *ctl) connect(cmd *command) (*raft.Client, error) {
 
 // connectAll makes a client of all endpoints.
 func (c *ctl) connectAll(s *spec) (*raft.Client, error) {
-	client, err := c.dial(c.proc, s, s.endpoints...)
-	if err != nil {
-		return nil, err
-	}
+	client := c.dial(s, s.endpoints...)
 	return client, c.waitConnected(c.proc, client)
 }
 

@@ -36,10 +36,7 @@ func (c *ctl) endpoints(s *spec, cluster bool) ([]string, error) {
 	if !cluster {
 		return s.endpoints, nil
 	}
-	client, err := c.dial(c.proc, s, s.endpoints...)
-	if err != nil {
-		return nil, err
-	}
+	client := c.dial(s, s.endpoints...)
 	defer client.Close()
 	r, err := askOf[*raft.MemberListResponse](c, client, &raft.MemberListRequest{Linearizable: c.minor >= 5},
 		c.global.command)
@@ -65,10 +62,7 @@ func each[R any](c *ctl, cmd *command, cluster bool, request any,
 		return nil, err
 	}
 	for _, endpoint := range endpoints {
-		client, err := c.dial(c.proc, s, endpoint)
-		if err != nil {
-			return nil, err
-		}
+		client := c.dial(s, endpoint)
 		began := c.proc.Now()
 		r, err := askOf[R](c, client, request, c.global.command)
 		client.Close()
@@ -150,10 +144,7 @@ func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
 }
 
 func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
-	client, err := c.dial(p, s, endpoint)
-	if err != nil {
-		return health{Endpoint: endpoint, Error: err.Error()}
-	}
+	client := c.dial(s, endpoint)
 	if c.minor < 3 || c.version == "3.3.10" { // of kubeadm's releases; v3.3.15 has the client of v3.4
 		if err := c.waitConnected(p, client); err != nil {
 			return health{Endpoint: endpoint, Error: err.Error(), unreachable: true}
@@ -161,9 +152,9 @@ func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
 	}
 	began := p.Now()
 	deadline := began.Add(c.global.command)
-	_, err = client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.global.command)
+	_, err := client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.global.command)
 	h := health{Endpoint: endpoint, Took: p.Now().Sub(began).String()}
-	if err != nil && err != raft.ErrPermissionDenied { // who is denied has had an answer from a quorum
+	if err != nil {
 		h.Error = err.Error()
 		return h
 	}

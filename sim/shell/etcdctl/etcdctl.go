@@ -18,7 +18,7 @@ import (
 )
 
 // Models etcdctl's command line (etcdctl/ctlv3/ctl.go and ctlv3/command, v3.6; v3.5 and v3.4 where they differ). Leaves
-// out: make-mirror, downgrade, DNS discovery, protobuf output.
+// out: users and roles, make-mirror, downgrade, DNS discovery, protobuf output.
 
 // ctl is one execution of etcdctl or etcdutl.
 type ctl struct {
@@ -105,8 +105,8 @@ func (c *ctl) tree() *command {
 	c.global.define(root.PersistentFlags(), c.minor)
 	root.AddCommand(c.getCommand(), c.putCommand(), c.delCommand(), c.txnCommand(), c.compactionCommand(),
 		c.alarmCommand(), c.defragCommand(), c.endpointCommand(), c.moveLeaderCommand(), c.watchCommand(),
-		c.versionCommand("etcdctl"), c.leaseCommand(), c.memberCommand(), c.snapshotCommand(), c.authCommand(),
-		c.userCommand(), c.roleCommand(), c.lockCommand(), c.electCommand())
+		c.versionCommand("etcdctl"), c.leaseCommand(), c.memberCommand(), c.snapshotCommand(),
+		c.lockCommand(), c.electCommand())
 	c.addOthers(root)
 	root.SetUsageFunc(c.usage)
 	root.SetHelpFunc(func(cmd *command, _ []string) { c.Printf("%s", cmd.UsageString()) })

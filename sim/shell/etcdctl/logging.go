@@ -97,9 +97,7 @@ func (c *ctl) peer(s *spec, member string) string {
 // method is the name of a request's gRPC method.
 func method(request any) string {
 	service, name := "Maintenance", strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", request), "*raft."), "Request")
-	switch r := request.(type) {
-	case *raft.AuthRequest:
-		service, name = "Auth", string(r.Method)
+	switch request.(type) {
 	case *raft.RangeRequest, *raft.PutRequest, *raft.TxnRequest, *raft.DeleteRangeRequest:
 		service = "KV"
 	case *raft.CompactionRequest:

@@ -126,10 +126,7 @@ func (c *ctl) moveLeader(cmd *command, args []string) error {
 	}
 	deadline := c.proc.Now().Add(c.global.command) // for all of it
 	for _, endpoint := range s.endpoints {
-		client, err := c.dial(c.proc, s, endpoint)
-		if err != nil {
-			return err
-		}
+		client := c.dial(s, endpoint)
 		r, err := client.Status(c.proc, deadline.Sub(c.proc.Now()))
 		if err != nil {
 			return err

@@ -117,3 +117,19 @@ func TestOldClientsGiveUpWhenTheyAreNotConnected(t *testing.T) {
 		require.InDelta(t, 2, r.kernel.Now().Sub(began).Seconds(), 0.1)
 	}
 }
+
+func TestUsersAndRolesAreRefusedByName(t *testing.T) {
+	r := newRig(t)
+	for _, c := range []struct{ command, refused string }{
+		{"etcdctl auth enable", "etcdctl auth enable"},
+		{"etcdctl user add alice --no-password", "etcdctl user add"},
+		{"etcdctl role grant-permission reader read /app/ --prefix", "etcdctl role grant-permission"},
+		{"etcdctl --user root:secret get /a", "--user"},
+		{"etcdctl --password secret endpoint health", "--password"},
+		{"ETCDCTL_USER=root:secret etcdctl snapshot save a.db", "--user"},
+	} {
+		_, stderr, exit := r.enter(c.command)
+		require.Contains(t, stderr, "Error: "+c.refused+" is not modelled by ksim", c.command)
+		require.NotZero(t, exit, c.command)
+	}
+}

@@ -113,17 +113,10 @@ func (c *ctl) receive(client *raft.Client, s *spec, name string, within time.Dur
 	c.log("info", "", c.at("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
 	began := c.proc.Now()
 	r, err := askOf[*raft.SnapshotResponse](c, client, &raft.SnapshotRequest{}, within)
-	refused := raft.CodeOf(err) == raft.PermissionDenied || raft.CodeOf(err) == raft.InvalidArgument
-	if err != nil && !refused {
+	if err != nil {
 		return "", err
 	}
 	c.log("info", "client", c.at("v3@v"+c.version+"/maintenance.go", 236, 212), "opened snapshot stream; downloading")
-	if refused {
-		text := raft.Status(err)
-		c.log("warn", "client", c.at("v3@v"+c.version+"/maintenance.go", 304, 222),
-			"failed to receive from snapshot stream; closing", "error", text)
-		return "", errors.New(text)
-	}
 	c.log("info", "", c.at("snapshot/v3_snapshot.go", 96, 73), "fetching snapshot", "endpoint", s.endpoints[0])
 	c.proc.Sleep(time.Duration(r.Content.Size()) * time.Second / snapshotBandwidth)
 	if err := disk.Write(part, r.Content); err != nil {

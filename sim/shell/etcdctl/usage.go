@@ -104,6 +104,7 @@ func flagUsages(flags *pflag.FlagSet) string {
 func (c *ctl) addOthers(root *command) {
 	refuse := func(use, short string) *command {
 		return flagged(&command{Use: use, Short: short,
+			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, // refuse the command, not one of its flags
 			Run: c.run(func(cmd *command, _ []string) error {
 				return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 			})})
@@ -115,6 +116,28 @@ func (c *ctl) addOthers(root *command) {
 	}
 	root.AddCommand(refuse("make-mirror [options] <destination>", "Makes a mirror at the destination etcd cluster"),
 		c.checkCommand())
+	auth := group("auth <enable or disable>", "Enable or disable authentication",
+		refuse("enable", "Enables authentication"),
+		refuse("disable", "Disables authentication"))
+	if c.minor >= 5 {
+		auth.AddCommand(refuse("status", "Returns authentication status"))
+	}
+	root.AddCommand(auth,
+		group("user <subcommand>", "User related commands",
+			refuse("add", "Adds a new user"),
+			refuse("delete", "Deletes a user"),
+			refuse("get", "Gets detailed information of a user"),
+			refuse("grant-role", "Grants a role to a user"),
+			refuse("list", "Lists all users"),
+			refuse("passwd", "Changes password of user"),
+			refuse("revoke-role", "Revokes a role from a user")),
+		group("role <subcommand>", "Role related commands",
+			refuse("add", "Adds a new role"),
+			refuse("delete", "Deletes a role"),
+			refuse("get", "Gets detailed information of a role"),
+			refuse("grant-permission", "Grants a key to a role"),
+			refuse("list", "Lists all roles"),
+			refuse("revoke-permission", "Revokes a key from a role")))
 	if c.minor >= 5 {
 		root.AddCommand(refuse("completion [bash|zsh|fish|powershell]", "Generate completion script"),
 			group("downgrade <TARGET_VERSION>", "Downgrade related commands",
