@@ -48,7 +48,7 @@ func (c *fakeCluster) Spec() *spec.Cluster                   { return c.spec }
 func (c *fakeCluster) World() truth.World                    { return c }
 func (c *fakeCluster) Machine(name string) *hardware.Machine { return c.dc.Machine(name) }
 func (c *fakeCluster) Faults() shell.Faults                  { return c }
-func (c *fakeCluster) Hit() map[string][]string              { return map[string][]string{} }
+func (c *fakeCluster) Victims() map[string][]truth.Victim    { return nil }
 func (c *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API in a fake cluster")
 }

@@ -109,14 +109,22 @@ named() { # the hosts that a target names now
 resolve() { # VERB TARGET,...; a fault of etcd/leader ends on the machine that it has hit, not on the new leader
   local target hit
   for target in ${2//,/ }; do
-    hit=$STATE/hit-${target//\//-}
+    hit=$STATE/hit-heal-${target//\//-} # one file for each verb that ends faults
+    if [ "$1" = crash ] || [ "$1" = start ]; then hit=$STATE/hit-start-${target//\//-}; fi
     case $1:$target in
     start:etcd/* | start:holder/* | heal:etcd/* | heal:holder/*)
-      if [ -s "$hit" ]; then cat "$hit" && rm "$hit" && continue; fi
+      if [ -s "$hit" ]; then sort -u "$hit" && continue; fi
       ;;
     kill:* | pause:* | reboot:*) hit=/dev/null ;;
     esac
     named "$target" | tee -a "$hit" | grep . || fail "$target names no machine of MACHINES now"
+  done
+}
+
+forget() { # start|heal HOST|all; the host has recovered, so etcd/leader no longer means it
+  local hit
+  for hit in "$STATE/hit-$1"-*; do
+    if [ -e "$hit" ]; then awk -v h="$2" 'h != "all" && $0 != h' "$hit" >"$STATE/kept" && mv "$STATE/kept" "$hit"; fi
   done
 }
 
@@ -201,6 +209,7 @@ fault() { # as in ksim help faults
   if [ "$verb" != start ] || [ ${#victims[@]} = 0 ]; then log fault "$n" "${victims[@]}" "# $text"; fi
   if [ "$verb" = heal ] && [ ${#victims[@]} = 0 ]; then victims=(all); fi
   for i in "${!victims[@]}"; do # all at the same moment
+    forget "$verb" "${victims[i]}"
     inject "${victims[i]}" "${programs[i]}" &
     jobs+=($!)
   done

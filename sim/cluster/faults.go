@@ -21,8 +21,8 @@ type faults struct {
 	cluster *Cluster
 	scope   *sim.Scope
 	over    sim.Time
-	away    map[string]*reboot  // by machine: those that start again by themselves
-	hit     map[string][]string // by target, for the program fault
+	away    map[string]*reboot        // by machine: those that start again by themselves
+	victims map[string][]truth.Victim // by target, for the program fault
 }
 
 // reboot is the time that a machine is away for.
@@ -38,12 +38,12 @@ func (f *faults) Over() sim.Time { return f.over }
 func (f *faults) lasts(d time.Duration) { f.over = max(f.over, f.scope.Now().Add(d)) }
 
 func newFaults(c *Cluster) *faults {
-	return &faults{cluster: c, scope: c.kernel.Root().Child("faults"), hit: map[string][]string{},
+	return &faults{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.Victim{},
 		away: map[string]*reboot{}}
 }
 
-// Hit returns what the program fault remembers.
-func (f *faults) Hit() map[string][]string { return f.hit }
+// Victims returns the machines that faults have hit by the name of a moving target.
+func (f *faults) Victims() map[string][]truth.Victim { return f.victims }
 
 // Faults returns what can be done to the cluster.
 func (c *Cluster) Faults() *faults { return c.faults }

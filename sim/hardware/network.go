@@ -234,6 +234,19 @@ func (d *Datacenter) resetBetween(a, b *Machine) {
 	}
 }
 
+// Impaired reports whether the machine has a fault of its network, disk or clock.
+func (m *Machine) Impaired() bool {
+	if m.isolated || m.disk.full || m.disk.slow > 0 || m.clock.skew != 0 {
+		return true
+	}
+	for link := range m.dc.net.faults { // any order: one match is enough
+		if link.from == m.index || link.to == m.index {
+			return true
+		}
+	}
+	return false
+}
+
 // Wrong lists, for observers, the faults that a machine has now, of its network, disk, clock and processes. Each begins
 // with two words that say it alone: cut off from cp-2, cp-3.
 func (m *Machine) Wrong() []string {

@@ -31,6 +31,7 @@ func runFault(c *call) int {
 			return c.Failf(program.ExitUsage, "fault %s: %s", p.verb.name, message)
 		}
 	}
+	forgetRecoveredVictims(cluster)
 	status := 0
 	try := func(err error) {
 		if err != nil {
@@ -146,31 +147,6 @@ func (p *plan) resolveAll(cluster Cluster, targets []string) ([]string, error) {
 		}
 	}
 	return all, nil
-}
-
-// resolve returns the machines that a target names. Soon after a fault, another machine is etcd's leader or holds the
-// lock. So the end of a fault, or the loss of a disk, is meant for the machines that a fault has hit by that name.
-func (p *plan) resolve(cluster Cluster, t string) ([]string, error) {
-	machines, err := named(cluster, t)
-	if !strings.HasPrefix(t, "etcd/") && !strings.HasPrefix(t, "holder/") {
-		return machines, err
-	}
-	hit := cluster.Faults().Hit()
-	before := hit[t]
-	switch p.verb.name {
-	case "start", "heal":
-		delete(hit, t)
-	case "lose-disk":
-	default:
-		before = nil
-	}
-	if before != nil {
-		return before, nil
-	}
-	if !slices.Contains([]string{"start", "heal", "kill", "pause", "reboot"}, p.verb.name) { // it lasts
-		hit[t] = append(hit[t], machines...)
-	}
-	return machines, err
 }
 
 // named returns the machines that a target names now.

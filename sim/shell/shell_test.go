@@ -27,11 +27,11 @@ type lab struct {
 	spec   *spec.Cluster
 	dc     *hardware.Datacenter
 	acts   []string
-	hit    map[string][]string
+	hit    map[string][]truth.Victim
 }
 
 func newLab() *lab {
-	l := &lab{kernel: sim.New(1), hit: map[string][]string{}, spec: &spec.Cluster{Kubernetes: "v1.36",
+	l := &lab{kernel: sim.New(1), hit: map[string][]truth.Victim{}, spec: &spec.Cluster{Kubernetes: "v1.36",
 		Topology: spec.Stacked, ControlPlanes: 3, Workers: []spec.Worker{{Name: "worker-1"}, {Name: "worker-2"}},
 		Zones: []string{"a", "b", "c"}}}
 	l.dc = hardware.New(l.kernel, hardware.NetworkConfig{Latency: time.Millisecond})
@@ -84,7 +84,7 @@ func (l *lab) Start(m string) error                      { return l.note("start 
 func (l *lab) Reboot(m string, away time.Duration) error { return l.note("reboot %s %s", m, away) }
 func (l *lab) Return()                                   { _ = l.note("return") }
 func (l *lab) Over() sim.Time                            { return 0 }
-func (l *lab) Hit() map[string][]string                  { return l.hit }
+func (l *lab) Victims() map[string][]truth.Victim        { return l.hit }
 func (l *lab) Kill(c, m string) error                    { return l.note("kill %s %s", c, m) }
 func (l *lab) KillPod(ns, name string) error             { return l.note("kill pod %s/%s", ns, name) }
 func (l *lab) Pause(c, m string, d time.Duration) error  { return l.note("pause %q %s %s", c, m, d) }
@@ -450,4 +450,25 @@ func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
 	} {
 		assert.Len(t, Check(script, newLab().spec), wrong, script)
 	}
+}
+
+func TestAMovingTargetMeansOnlyMachinesThatStillHaveItsFault(t *testing.T) {
+	l := newLab()
+	session := NewSession(l, "admin")
+	remembered := func(verb string, victims ...truth.Victim) []string {
+		l.acts = nil
+		l.hit["etcd/leader"] = victims
+		l.typed(t, session, "fault "+verb+" etcd/leader")
+		return l.acts
+	}
+	isolated := truth.Victim{Machine: "cp-1"}
+	crashed := truth.Victim{Machine: "cp-3", Crashed: true}
+	assert.Equal(t, []string{"lose-disk cp-2"}, remembered("lose-disk", isolated, crashed), "both have recovered")
+
+	l.dc.Isolate(l.dc.Machine("cp-1"))
+	l.dc.Machine("cp-3").PowerOff()
+	assert.Equal(t, []string{"heal [cp-1]"}, remembered("heal", isolated, crashed))
+	assert.Equal(t, []string{"start cp-3"}, remembered("start", isolated, crashed))
+	assert.Equal(t, []string{"lose-disk cp-3"}, remembered("lose-disk", isolated, crashed))
+	assert.Equal(t, []string{"lose-disk cp-1"}, remembered("lose-disk", isolated))
 }

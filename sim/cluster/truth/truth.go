@@ -125,6 +125,12 @@ type Machine struct {
 	Wrong     []string // the faults that it has now, of its network, disk, clock and services
 }
 
+// Victim is a machine that a lasting fault has hit.
+type Victim struct {
+	Machine string
+	Crashed bool // it has lost power; otherwise the fault is one of its network, disk or clock
+}
+
 // Container is a container that exists on a machine.
 type Container struct {
 	Pod, Namespace, Name string

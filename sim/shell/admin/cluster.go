@@ -67,8 +67,9 @@ type Faults interface {
 	Return() // ends the reboots that are under way: the machines start
 	// Over returns when the last reboot or pause ends; a time that is past if none is under way.
 	Over() sim.Time
-	// Hit has the machines that faults have hit by a name that moves on, such as etcd/leader. The program fault keeps it.
-	Hit() map[string][]string
+	// Victims returns, for each moving target such as etcd/leader, the machines that faults have hit by that name. The
+	// program fault updates the map.
+	Victims() map[string][]truth.Victim
 
 	Kill(component, machine string) error                   // SIGKILL
 	KillPod(namespace, name string) error                   // its containers crash
