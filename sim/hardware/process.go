@@ -222,6 +222,9 @@ func (m *Machine) StartInit(name string, main func(*Process)) *Process {
 	return p
 }
 
+// IsInit reports whether the process is the first of a container.
+func (p *Process) IsInit() bool { return p.isInit }
+
 // Signal sends the process a signal. SIGTERM is handled by the process itself, so not before SIGCONT if it is stopped.
 func (p *Process) Signal(sig Signal) {
 	if !p.alive {

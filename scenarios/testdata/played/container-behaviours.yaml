@@ -42,7 +42,7 @@ manifests:
     kind: Pod
     metadata: {name: polite}
     spec:
-      containers: [{name: c, image: busybox, command: [sh, -c, "trap 'exit 0' TERM; sleep 10000"]}]
+      containers: [{name: c, image: busybox, command: [sh, -c, "trap 'exit 0' TERM; sleep 10000 & wait"]}]
     ---
     apiVersion: v1
     kind: Pod

@@ -26,7 +26,7 @@ manifests:
     spec:
       schedule: "* * * * *"
       concurrencyPolicy: Replace
-      jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: b, command: [sh, -c, "trap 'exit 0' TERM; sleep 3600"]}]}}}}
+      jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: b, command: [sh, -c, "trap 'exit 0' TERM; sleep 3600 & wait"]}]}}}}
   - |
     apiVersion: batch/v1
     kind: CronJob

@@ -117,10 +117,11 @@ func Foreign(argv []string) string {
 	if len(argv) == 0 || strings.HasPrefix(argv[0], "-") {
 		return "the program"
 	}
-	if at := scriptIn(argv); at == 0 {
+	script, found := inlineScript(argv)
+	if !found {
 		return foreignTo(path.Base(argv[0]))
 	}
-	file, err := syntax.NewParser().Parse(strings.NewReader(argv[2]), "")
+	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
 		return "" // the shell says what is wrong
 	}
@@ -167,8 +168,8 @@ func sidecar(c *corev1.Container) bool {
 
 // runsOnce reports whether a container runs a script that is not to be started again.
 func runsOnce(spec *corev1.PodSpec, c *corev1.Container) bool {
-	argv := slices.Concat(c.Command, c.Args)
-	return spec.RestartPolicy == corev1.RestartPolicyNever && len(argv) > 0 && scriptIn(argv) > 0
+	_, isScript := inlineScript(slices.Concat(c.Command, c.Args))
+	return spec.RestartPolicy == corev1.RestartPolicyNever && isScript
 }
 
 // Awaited reports whether a container of a pod is there to end: init containers but for sidecars, those of a Job, and

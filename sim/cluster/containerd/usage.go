@@ -98,8 +98,8 @@ func (c *Container) load() Load {
 func (c *Container) demanded() Load {
 	own := c.Behaviour.Load
 	words := c.Argv
-	if at := scriptIn(append(slices.Clip(words), "")); at > 0 && at < len(words) {
-		words = strings.Fields(words[at])
+	if script, found := inlineScript(words); found {
+		words = strings.Fields(script)
 	}
 	isStress := func(word string) bool { return strings.HasPrefix(path.Base(word), "stress") }
 	if !isStress(c.image.Repository) && (len(words) == 0 || !isStress(words[0])) {

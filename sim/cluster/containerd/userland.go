@@ -97,19 +97,36 @@ func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, stream
 	if name := path.Base(argv[0]); c.simulated(name) && !c.isScript(argv[0]) {
 		argv[0] = name
 	}
-	if at := scriptIn(argv); at > 0 { // the shell itself is that process
-		return shell.WithParams(argv[0], argv[min(at+1, len(argv)):]).Script(proc, argv[at], streams)
+	if _, isScript := inlineScript(argv); !isScript || !isShell(argv[0]) {
+		return shell.Replace(proc, argv, streams)
 	}
-	return shell.Execute(proc, shell.Environment, argv, streams)
+	invocation := bash.ParseInvocation(argv[1:])
+	if status := shell.SetOptions(invocation.Options, streams); status != 0 {
+		return status
+	}
+	name, params := argv[0], invocation.Operands[1:]
+	if len(params) > 0 {
+		name, params = params[0], params[1:]
+	}
+	return shell.WithParams(name, params).Script(proc, invocation.Operands[0], streams)
 }
 
-// scriptIn returns the index of the text in sh -c TEXT, 0 if a command is another.
-func scriptIn(argv []string) int {
-	if isShell(argv[0]) && len(argv) > 2 && strings.HasPrefix(argv[1], "-") && strings.HasSuffix(argv[1], "c") &&
-		len(argv[1]) == 2 {
-		return 2
+// inlineScript returns the script of a command such as sh -c SCRIPT or env bash -euo pipefail -c SCRIPT.
+func inlineScript(argv []string) (script string, found bool) {
+	if len(argv) > 0 && path.Base(argv[0]) == "env" {
+		argv = argv[1:]
+		for len(argv) > 0 && strings.Contains(argv[0], "=") {
+			argv = argv[1:]
+		}
 	}
-	return 0
+	if len(argv) == 0 || !isShell(argv[0]) {
+		return "", false
+	}
+	invocation := bash.ParseInvocation(argv[1:])
+	if !invocation.Command || len(invocation.Operands) == 0 {
+		return "", false
+	}
+	return invocation.Operands[0], true
 }
 
 // Environment returns that of a process that begins in the container.

@@ -256,7 +256,9 @@ func (r *runner) exec(args []string, io program.Streams) int {
 		r.fail(io, program.ExitUsage, "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE")
 		return program.ExitUsage
 	}
+	r.MainProcess = r.Shell.process
 	r.program(args[1:], io)
+	r.MainProcess = nil
 	r.exiting = true
 	return r.Status
 }
@@ -326,8 +328,14 @@ func (r *runner) kind(name string) (what, text string) {
 	return "", ""
 }
 
-// trap sets what runs at the end of the shell or after a failure.
+// trap sets what runs at the end of the shell, after a failure, or at a signal.
 func (r *runner) trap(args []string, io program.Streams) int {
+	if len(args) > 1 && args[1] == "--" {
+		args = args[1:]
+	}
+	if len(args) == 2 && !strings.HasPrefix(args[1], "-") { // a signal alone is reset
+		args = []string{"trap", "-", args[1]}
+	}
 	if len(args) < 3 {
 		r.fail(io, program.ExitUsage, "trap: usage: trap COMMAND EXIT|ERR|TERM")
 		return program.ExitUsage
@@ -344,7 +352,7 @@ func (r *runner) trap(args []string, io program.Streams) int {
 		case "ERR":
 			r.onError = text
 		default:
-			if !r.onSignal(name, text) {
+			if !r.onSignal(name, args[1]) {
 				r.fail(io, 1, "trap: %s: invalid signal specification, or one that is not modelled by ksim", name)
 				status = 1
 			}

@@ -33,7 +33,11 @@ func (r *runner) file(args []string, io program.Streams) bool {
 			return false // a page that was saved in the place of a program
 		}
 		shell := New(r.Clone(), r.Find).WithParams(name, args[1:])
-		r.Status = shell.Script(r.proc, string(file), io)
+		shell.TakeOverProcess()
+		r.Status = shell.SetOptions(ShebangOptions(string(file)), io)
+		if r.Status == 0 {
+			r.Status = shell.Script(r.proc, string(file), io)
+		}
 		return true
 	case program.Binary:
 		return r.binaryFile(file, args, io)

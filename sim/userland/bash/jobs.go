@@ -214,13 +214,20 @@ func (r *runner) waitNext(names []string) int {
 			if !next.Done() {
 				j.told = true
 				next.Resolve(status, nil)
+				r.traps.changed.Broadcast()
 			}
 		})
 	}
 	if !some {
 		return program.ExitNotFound
 	}
-	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: there is no deadline
+	for !next.Done() && !r.traps.pending {
+		r.traps.changed.Wait(r.proc, sim.Forever)
+	}
+	if !next.Done() {
+		next.Resolve(143, nil) // interrupted by SIGTERM
+	}
+	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: it is done
 	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.told })
 	return status
 }
@@ -316,36 +323,45 @@ func (r *runner) process(name string) *hardware.Process {
 
 // Models traps of SIGTERM in the shell that is the main program of a process (bash(1), SIGNALS): the action runs when
 // the command that runs in the foreground has ended, or at once in wait. Other signals come from a terminal, and there
-// is none where scripts run. Leaves out: that `trap 'exit 0' TERM` waits for the foreground command, too. The scenario
-// format promises that this phrase makes a container stop at once.
+// is none where scripts run. Leaves out: listing traps; the trap on EXIT when a signal ends the shell.
 
 // traps are what a shell does at signals.
 type traps struct {
 	onTerm  string // "": nothing
-	set     bool
-	pending bool // SIGTERM has come
+	pending bool   // SIGTERM has come
 	changed sim.Signal
 }
 
 // Lead makes the shell the main program of a process, whose SIGTERM it gets. Without a trap that does what it did.
 func (s *Shell) Lead(p *hardware.Process) { s.process = p }
 
-// onSignal sets what happens at a signal; it reports whether the shell can do that.
+// TakeOverProcess makes the shell the main program of the MainProcess of its environment, if there is one.
+func (s *Shell) TakeOverProcess() {
+	s.process = s.MainProcess
+	s.MainProcess = nil
+}
+
+// onSignal sets the action for a signal: "" ignores it, and "-" restores the default. It reports whether the shell
+// knows the signal.
 func (s *Shell) onSignal(name, action string) bool {
 	if !slices.Contains([]string{"TERM", "15", "INT", "2", "HUP", "1", "QUIT", "3"}, name) {
 		return false
 	}
-	if (name == "TERM" || name == "15") && s.process != nil {
-		s.traps.onTerm, s.traps.set = action, true
-		s.process.OnTerm(func() {
-			if action == "exit 0" && s.Environment.HostPath != nil { // in a container
-				s.process.Exit(0, "")
-				return
-			}
-			s.traps.pending = s.traps.onTerm != ""
-			s.traps.changed.Broadcast()
-		})
+	if name != "TERM" && name != "15" || s.process == nil {
+		return true
 	}
+	if action == "-" {
+		if !s.process.IsInit() {
+			s.process.OnTerm(nil)
+			return true
+		}
+		action = "" // the first process of a container gets only the signals that it handles
+	}
+	s.traps.onTerm = action
+	s.process.OnTerm(func() {
+		s.traps.pending = s.traps.onTerm != ""
+		s.traps.changed.Broadcast()
+	})
 	return true
 }
 

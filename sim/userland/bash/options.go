@@ -48,8 +48,86 @@ func (o *options) flags() string {
 
 const setUsage = "set [-efux] [-o errexit|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
 
-// Set does set(1) for a shell that has not begun, args[0] being "set"; it returns the exit status.
-func (s *Shell) Set(args []string, io program.Streams) int { return (&runner{Shell: s}).set(args, io) }
+// Invocation is the command line of a shell (bash(1), OPTIONS).
+type Invocation struct {
+	Command  bool     // -c: the first operand is the script
+	Stdin    bool     // -s: the script is the standard input, and all operands are its arguments
+	Login    bool     // -l or --login
+	Options  []string // the options that the builtin set takes, such as -e and -o pipefail
+	Operands []string
+}
+
+// ignoredOptions change nothing here: ksim's shell reads no startup files and has no line editing.
+var ignoredOptions = []string{"--noprofile", "--norc", "--noediting", "--posix"}
+
+// ParseInvocation parses the arguments that follow the name of a shell. Unknown options are left in Options, so that
+// Shell.SetOptions reports them.
+func ParseInvocation(args []string) Invocation {
+	var in Invocation
+	for len(args) > 0 && (strings.HasPrefix(args[0], "-") || strings.HasPrefix(args[0], "+")) {
+		option := args[0]
+		args = args[1:]
+		if option == "-" || option == "--" {
+			break
+		}
+		switch {
+		case option == "--login":
+			in.Login = true
+		case slices.Contains(ignoredOptions, option):
+		case strings.HasPrefix(option, "--"):
+			in.Options = append(in.Options, option)
+		default:
+			args = in.addLetters(option, args)
+		}
+	}
+	in.Operands = args
+	return in
+}
+
+// addLetters adds a group of options such as -euo. Each o takes the next argument; the remaining ones are returned.
+func (in *Invocation) addLetters(group string, args []string) []string {
+	sign := group[:1]
+	for _, letter := range group[1:] {
+		switch {
+		case letter == 'c':
+			in.Command = true
+		case letter == 's':
+			in.Stdin = true
+		case letter == 'l':
+			in.Login = true
+		case letter == 'i': // whether a shell is interactive follows from its standard input
+		case letter == 'o' && len(args) > 0:
+			in.Options = append(in.Options, sign+"o", args[0])
+			args = args[1:]
+		default:
+			in.Options = append(in.Options, sign+string(letter))
+		}
+	}
+	return args
+}
+
+// ShebangOptions returns the options in the first line of a script, such as -e in #!/bin/sh -e. Options that ksim's
+// shell lacks are left out.
+func ShebangOptions(script string) []string {
+	line, _, _ := strings.Cut(script, "\n")
+	line, found := strings.CutPrefix(line, "#!")
+	words := strings.Fields(line)
+	if !found || len(words) != 2 || !strings.HasSuffix(words[0], "sh") {
+		return nil
+	}
+	return slices.DeleteFunc(ParseInvocation(words[1:]).Options, func(option string) bool {
+		return new(options).option(option[1:]) == nil
+	})
+}
+
+// SetOptions applies the options of an Invocation. It returns the exit status of the builtin set.
+func (s *Shell) SetOptions(options []string, io program.Streams) int {
+	if len(options) == 0 {
+		return 0
+	}
+	r := &runner{Shell: s}
+	return r.set(append([]string{"set"}, options...), io)
+}
 
 func (r *runner) set(args []string, io program.Streams) int {
 	if len(args) == 1 {

@@ -40,7 +40,6 @@ func (r *runner) statements(list []*syntax.Stmt, io program.Streams) {
 			return
 		}
 		r.statement(stmt, io)
-		r.signals(io)
 	}
 }
 
@@ -90,6 +89,7 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		r.background(stmt, io)
 		return
 	}
+	unredirected := io
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if ok {
 		r.command(stmt.Cmd, io)
@@ -102,6 +102,9 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		case err != nil:
 			r.fail(io, 1, "%s: %v", f.path, err)
 		}
+	}
+	if !r.stopped() {
+		r.signals(unredirected) // before set -e acts on the status of an interrupted wait
 	}
 	if stmt.Negated {
 		r.Status = map[bool]int{true: 1, false: 0}[r.Status == 0]

@@ -100,6 +100,12 @@ func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io
 	return env.Status
 }
 
+// Replace runs a command as the main program of the shell's process, as exec does.
+func (s *Shell) Replace(p *sim.Proc, args []string, io program.Streams) int {
+	s.MainProcess = s.process
+	return s.Execute(p, s.Environment, args, io)
+}
+
 // subshell returns a runner that leaves nothing of what it does to this one, run by process p.
 func (r *runner) subshell(p *sim.Proc) *runner {
 	inner := *r.Shell

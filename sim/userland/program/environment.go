@@ -28,6 +28,9 @@ type Environment struct {
 	BusyBox bool // the programs are those of BusyBox, as in its image and Alpine's, else GNU's
 	Routine bool // the programs belong to a periodic check: see hardware.Machine.StartRoutine
 	User    User
+	// MainProcess is the process that the next shell started in this environment becomes, so that its traps get the
+	// signals of that process. If it is nil, that shell is a child.
+	MainProcess *hardware.Process
 	// Address is that of the pod whose network programs use; "": they use the machine's.
 	Address string
 	// HostPath says where a path lies on the machine's disk, for who is in a container; nil: there.

@@ -11,39 +11,22 @@ import (
 // out: other users than root, the files that a login shell reads.
 
 func runBash(c *program.Call) int {
-	name, args, options := c.Args[0], c.Args[1:], []string{"set"}
-	given := ""
-	for ; len(args) > 0 && strings.HasPrefix(args[0], "-"); args = args[1:] {
-		option := args[0]
-		if option == "-" || option == "--" {
-			args = args[1:]
-			break
-		}
-		if option == "-o" && len(args) > 1 {
-			args = args[1:]
-			options = append(options, "-o", args[0])
-			continue
-		}
-		given += option
-		if option = strings.NewReplacer("c", "", "l", "", "i", "", "s", "").Replace(option); option != "-" {
-			options = append(options, option)
-		}
-	}
+	invocation := bash.ParseInvocation(c.Args[1:])
+	name, args := c.Args[0], invocation.Operands
 	shell := bash.New(c.Env.Clone(), c.Find)
-	if len(options) > 1 {
-		if status := shell.Set(options, c.Streams); status != 0 {
-			return status
-		}
+	shell.TakeOverProcess()
+	if status := shell.SetOptions(invocation.Options, c.Streams); status != 0 {
+		return status
 	}
 	switch {
-	case strings.Contains(given, "c") && len(args) == 0:
+	case invocation.Command && len(args) == 0:
 		return c.Failf(program.ExitUsage, "%s: -c: option requires an argument", name)
-	case strings.Contains(given, "c"):
+	case invocation.Command:
 		if len(args) > 1 {
 			shell.WithParams(args[1], args[2:])
 		}
 		return shell.Script(c.Proc, args[0], c.Streams)
-	case len(args) > 0 && !strings.Contains(given, "s"):
+	case len(args) > 0 && !invocation.Stdin:
 		script, kept := c.Env.Script(c.Env.Path(args[0]))
 		text := string(script.Text)
 		if !kept {
@@ -54,7 +37,7 @@ func runBash(c *program.Call) int {
 		return shell.WithParams(args[0], args[1:]).Script(c.Proc, text, c.Streams)
 	case !c.Stdin.Terminal():
 		return follow(shell.WithParams(name, args), c)
-	case strings.Contains(given, "l"):
+	case invocation.Login:
 		c.Login = &program.Login{Env: shell.Environment, Farewell: "logout\n"}
 	default:
 		c.Login = &program.Login{Env: shell.Environment, Farewell: "exit\n"}
