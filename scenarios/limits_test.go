@@ -34,3 +34,31 @@ func TestFilesThatAskForTooMuchAreRefused(t *testing.T) {
 		require.Less(t, len(err.Error()), 1000, name)
 	}
 }
+
+func TestAWorkloadWithTooManyPodsIsRefusedWithItsPlace(t *testing.T) {
+	const (
+		template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: nginx}]}}"
+		replicas = "{replicas: 999999999, selector: {matchLabels: {a: b}}, " + template + "}"
+		job      = "template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox}]}}"
+	)
+	parse := func(apiVersion, kind, spec string) error {
+		text := fmt.Sprintf("ksim: 1\nname: f\nmanifests:\n  - |\n    "+
+			"{apiVersion: %s, kind: %s, metadata: {name: w}, spec: %s}\n", apiVersion, kind, spec)
+		_, err := Parse(Source{Name: "f.yaml", Data: []byte(text)})
+		return err
+	}
+	for _, c := range []struct{ apiVersion, kind, spec string }{
+		{"apps/v1", "Deployment", replicas},
+		{"apps/v1", "ReplicaSet", replicas},
+		{"apps/v1", "StatefulSet", replicas},
+		{"v1", "ReplicationController", "{replicas: 999999999, " + template + "}"},
+		{"batch/v1", "Job", "{parallelism: 999999999, " + job + "}"},
+		{"batch/v1", "CronJob", "{schedule: '@daily', jobTemplate: {spec: {parallelism: 999999999, " + job + "}}}"},
+	} {
+		err := parse(c.apiVersion, c.kind, c.spec)
+		require.ErrorContains(t, err, "f.yaml:5:", c.kind)
+		require.ErrorContains(t, err, "ksim simulates at most 150000 pods", c.kind)
+	}
+	require.NoError(t, parse("batch/v1", "Job", "{parallelism: 999999999, completions: 3, "+job+"}"))
+	require.NoError(t, parse("batch/v1", "Job", "{completions: 999999999, "+job+"}"))
+}

@@ -15,6 +15,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
+	apivalidation "ksim/sim/api/validation"
 )
 
 // clean takes out what belongs to the old machines, and what the new ones make themselves.
@@ -57,6 +58,10 @@ func (d *Dump) damaged(obj api.Object) bool {
 	for _, e := range api.ValidateStored(resource, obj) {
 		if strings.HasSuffix(e.Detail, "not auto-generated") { // a Job's UID is made up if the dump lacks it
 			continue
+		}
+		if e.Detail == apivalidation.TooManyPods {
+			d.LeftOut = append(d.LeftOut, fmt.Sprintf("%q is left out: %v", api.EventName(obj), e))
+			return true
 		}
 		if e.Type == field.ErrorTypeRequired || strings.Contains(e.Field+e.Detail, "selector") ||
 			e.Detail == validation.IsNegativeErrorMsg || strings.HasPrefix(e.Field, "spec.metrics") {

@@ -230,6 +230,13 @@ func TestAWorkloadThatItsControllerCannotWorkWithIsLeftOut(t *testing.T) {
 		"spec.template: Required value"}, d.LeftOut)
 }
 
+func TestAWorkloadWithTooManyPodsIsLeftOut(t *testing.T) {
+	d := read(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: huge, namespace: shop},
+  spec: {replicas: 999999999, template: {metadata: {labels: {app: huge}}, spec: {containers: [{name: a, image: a}]}}}}`)
+	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "huge"))
+	assert.Contains(t, strings.Join(d.LeftOut, "\n"), "ksim simulates at most 150000 pods")
+}
+
 func TestAJobWithoutItsUIDIsKept(t *testing.T) {
 	d := read(t, nodesAndPods, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
   spec: {selector: {matchLabels: {batch.kubernetes.io/controller-uid: u1}}, template: {

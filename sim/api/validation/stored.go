@@ -277,7 +277,7 @@ func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *f
 	if len(s.Selector) == 0 {
 		f.required(at.Child("selector"), "")
 	}
-	f.nonNegative32(at.Child("replicas"), s.Replicas)
+	f.replicas(at.Child("replicas"), s.Replicas)
 	template := at.Child("template")
 	if s.Template == nil {
 		f.required(template, "")

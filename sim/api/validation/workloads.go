@@ -20,7 +20,7 @@ import (
 // deploymentSpec: pkg/apis/apps/validation/validation.go, v1.36, as all of the following.
 func (f *found) deploymentSpec(s *appsv1.DeploymentSpec) {
 	at := specPath()
-	f.nonNegative32(at.Child("replicas"), s.Replicas)
+	f.replicas(at.Child("replicas"), s.Replicas)
 	f.workloadSelector(s.Selector, "deployment")
 	f.templateFor(&s.Template, s.Selector, "ReplicaSet")
 	f.deploymentStrategy(&s.Strategy, at.Child("strategy"))
@@ -137,7 +137,7 @@ func (f *found) atMost100Percent(v *intstr.IntOrString, at *field.Path) {
 }
 
 func (f *found) replicaSetSpec(s *appsv1.ReplicaSetSpec) {
-	f.nonNegative32(specPath().Child("replicas"), s.Replicas)
+	f.replicas(specPath().Child("replicas"), s.Replicas)
 	f.nonNegative(specPath().Child("minReadySeconds"), int64(s.MinReadySeconds))
 	f.workloadSelector(s.Selector, "deployment") // sic
 	f.templateFor(&s.Template, s.Selector, "ReplicaSet")
@@ -211,7 +211,7 @@ func (f *found) statefulSetSpec(s *appsv1.StatefulSetSpec) {
 		optional(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenDeleted"), &r.WhenDeleted, retain, del)
 		optional(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenScaled"), &r.WhenScaled, retain, del)
 	}
-	f.nonNegative32(at.Child("replicas"), s.Replicas)
+	f.replicas(at.Child("replicas"), s.Replicas)
 	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
 	if s.Ordinals != nil {
 		f.nonNegative(at.Child("ordinals.start"), int64(s.Ordinals.Start))
@@ -315,6 +315,9 @@ func (f *found) generatedSelector(j *batchv1.Job) {
 
 func (f *found) jobSpec(s *batchv1.JobSpec, at *field.Path) {
 	f.nonNegative32(at.Child("parallelism"), s.Parallelism)
+	if s.Completions == nil || *s.Completions > MaxPods { // a Job runs no more pods than it needs completions
+		f.withinPodLimit(at.Child("parallelism"), s.Parallelism)
+	}
 	f.nonNegative32(at.Child("completions"), s.Completions)
 	if s.ActiveDeadlineSeconds != nil {
 		f.nonNegative(at.Child("activeDeadlineSeconds"), *s.ActiveDeadlineSeconds)
@@ -394,4 +397,24 @@ func (f *found) cronJob(c *batchv1.CronJob) {
 	f.jobSpec(&c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate").Child("spec"))
 	f.nonNegative32(specPath().Child("successfulJobsHistoryLimit"), c.Spec.SuccessfulJobsHistoryLimit)
 	f.nonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
+}
+
+// MaxPods is the most pods that one workload may ask for at a time. It is the most that Kubernetes supports in a whole
+// cluster (kubernetes.io/docs/setup/best-practices/cluster-large). A real API server has no such limit.
+const MaxPods = 150_000
+
+// TooManyPods is the detail of the error about a workload that asks for more than MaxPods.
+const TooManyPods = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
+	"would accept this value)"
+
+// replicas checks the number of replicas of a workload, which may be absent.
+func (f *found) replicas(at *field.Path, count *int32) {
+	f.nonNegative32(at, count)
+	f.withinPodLimit(at, count)
+}
+
+func (f *found) withinPodLimit(at *field.Path, count *int32) {
+	if count != nil && *count > MaxPods {
+		f.invalid(at, *count, TooManyPods)
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/validation"
 	"ksim/sim/controlplane"
 )
 
@@ -147,7 +148,8 @@ func (s *statefulSync) run(p *sim.Proc) error {
 
 // sortPods finds the pods of the ordinals that there should be, and those beyond.
 func (s *statefulSync) sortPods() {
-	s.replicas = make([]*corev1.Pod, replicasOf(s.set.Spec.Replicas))
+	// An object from a snapshot of etcd has not been validated.
+	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPods))
 	for _, pod := range s.all {
 		_, n := splitOrdinal(pod.Name)
 		switch i := n - s.start(); {
