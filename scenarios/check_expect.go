@@ -158,6 +158,7 @@ func (c *checker) checkQuestions() {
 			c.wrong(q.Within, "within: works only with measured")
 		}
 		c.checkClaims(q)
+		c.checkChoiceTimes(q, measurable)
 	}
 }
 
@@ -171,10 +172,6 @@ func (c *checker) checkClaims(q *Question) {
 			c.wrong(&q.Prints[i], "prints: %v", err)
 		}
 	}
-	timed := func() bool {
-		_, known := q.Moment()
-		return known
-	}
 	switch {
 	case len(q.Prints) > 0 && len(q.Prints) != len(q.Choices):
 		c.wrong(&q.Prints, "prints: %d, want a regular expression for each of the %d choices", len(q.Prints),
@@ -182,10 +179,24 @@ func (c *checker) checkClaims(q *Question) {
 	case len(q.Holds) == 0:
 	case len(q.Holds) != len(q.Choices):
 		c.wrong(&q.Holds, "holds: %d, want a condition for each of the %d choices, or ~", len(q.Holds), len(q.Choices))
-	case !timed():
+	case q.At == nil:
 		c.wrong(&q.Holds, "at is missing: the moment at which the right choice holds, since the step begins")
 	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Holds) && q.Holds[*q.Answer-1].Condition == "":
 		c.wrong(&q.Holds, "holds: the right choice has none; want what is true then")
+	}
+}
+
+// checkChoiceTimes checks the times that the choices of a question name. measurable has the names of the expectations
+// that have a time.
+func (c *checker) checkChoiceTimes(q *Question, measurable []string) {
+	switch {
+	case len(q.Times) == 0:
+	case len(q.Times) != len(q.Choices):
+		c.wrong(&q.Times, "times: %d, want a time for each of the %d choices, or ~", len(q.Times), len(q.Choices))
+	case !slices.Contains(measurable, q.Shown):
+		c.wrong(&q.Times, "times: works only if shown names an expectation with eventually")
+	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Times) && q.Times[*q.Answer-1] == nil:
+		c.wrong(&q.Times, "times: the right choice has none; want the time that it names")
 	}
 }
 

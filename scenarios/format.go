@@ -315,8 +315,10 @@ type Question struct {
 	Answer  *int     `yaml:"answer" doc:"the right choice, from 1"`
 	Shown   string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
 	// At and Holds are for ksim check: the right choice holds at that moment, and no other does.
-	At    *time.Duration `yaml:"at" doc:"the moment asked about, since the step begins; default: the one that ask names"`
+	At    *time.Duration `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
 	Holds []Claim        `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
+	// Times is for questions about when something happens: the right choice is the nearest to the time of Shown.
+	Times []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
 	// Prints is for questions about what a command says.
 	Prints []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`
 	// Measured questions have no choices: the answer is a duration.

@@ -80,6 +80,7 @@ questions:
   - before: three more pods start
     ask: Three pods were ready after 1 s. Now each write to the leader's disk takes half a second. How long do three pods take?
     choices: ["1 s as before, because the other members are fast", "1.5 s", about 10 s, they never start]
+    times: [1s, 1.5s, 10s, ~]
     answer: 3
     shown: with the slow disk they need 10 seconds
     because: Starting a pod takes several writes, one after another, and each has to wait for the leader's disk.

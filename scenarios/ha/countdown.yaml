@@ -73,6 +73,7 @@ questions:
   - before: a minute before the eviction the controller manager crashes
     ask: In one minute the dead worker's pod would be replaced. Now the active controller manager crashes. When is the pod replaced?
     choices: [in one minute as planned, "15 s later than planned, when another one has taken over", in about five minutes, never]
+    times: [1m, 15s, 5m, ~]
     answer: 3
     shown: the pod is evicted five minutes after that, not after the crash of the worker
     because: The new controller manager does not know how long the worker has been NotReady, and starts counting from zero.

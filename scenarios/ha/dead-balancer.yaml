@@ -58,6 +58,7 @@ questions:
     choices: [all nodes are Ready, the workers are NotReady, all nodes are NotReady]
     answer: 2
     shown: the workers become NotReady
+    at: 2m
     holds:
       - nodes.all(n, nodes[n].ready == "True")
       - nodes.all(n, (nodes[n].ready == "Unknown") == n.startsWith("worker"))

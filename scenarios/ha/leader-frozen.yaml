@@ -47,6 +47,7 @@ questions:
   - before: it is awake again, but another one holds the lock
     ask: The frozen controller manager is awake again, but another one holds the lock now. How long does the old one keep working?
     choices: [it stops at once, for about 10 seconds, for about a minute, until somebody stops it]
+    times: [0s, 10s, 1m, ~]
     answer: 2
     shown: it gives up after 10 seconds
     because: A leader stops only when it has failed to renew its lock for 10 s. It starts counting when it wakes up.

@@ -72,6 +72,7 @@ questions:
   - before: both pods are deleted
     ask: The control plane node with the active controller manager is dead. When are deleted pods replaced?
     choices: [never, at once, "after about 15 s, by the other control plane node", after an administrator has switched over]
+    times: [~, 0s, 15s, ~]
     answer: 3
     shown: the other controller manager takes over
     because: The other controller manager was on standby. It has to wait until the dead one's lock expires.

@@ -82,6 +82,7 @@ questions:
     choices: [three, two, none]
     answer: 3
     shown: the new pod finds no worker
+    at: 2m
     holds:
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 3
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 2

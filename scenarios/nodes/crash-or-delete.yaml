@@ -54,6 +54,7 @@ questions:
     choices: [the same three pods, three new pods, no pods]
     answer: 1
     shown: each container is started again in its pod
+    at: 10s
     holds:
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 1)
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 0)
@@ -64,6 +65,7 @@ questions:
     choices: [the same three pods, three new pods, no pods]
     answer: 2
     shown: three new pods run
+    at: 10s
     holds:
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 1)
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 0)

@@ -75,6 +75,7 @@ questions:
     choices: [six, five, four]
     answer: 3
     shown: no node takes them
+    at: 8m
     holds:
       - podsOf("web").ready().size() == 6
       - podsOf("web").ready().size() == 5

@@ -114,6 +114,7 @@ questions:
   - before: worker-1 loses power
     ask: worker-1 loses power now. When is its pod of web replaced?
     choices: [at once, after about 50 seconds, after about 6 minutes, never]
+    times: [0s, 50s, 6m, ~]
     answer: 3
     shown: web's pod is replaced on another worker
     because: |

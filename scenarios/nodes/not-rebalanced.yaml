@@ -96,6 +96,7 @@ questions:
   - before: worker-2 loses power
     ask: worker-2 loses power now. How long do the users of web get no answer?
     choices: [a few seconds, about 50 seconds, almost six minutes, until worker-2 is back]
+    times: [5s, 50s, 6m, ~]
     answer: 3
     shown: it ends when both are replaced on worker-1
     because: |

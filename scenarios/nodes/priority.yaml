@@ -89,6 +89,7 @@ questions:
     choices: [3 of web and 1 of report, 2 of web and 2 of report, 3 of web and 3 of report]
     answer: 1
     shown: report has one pod left, and two wait
+    at: 7m
     holds:
       - podsOf("web").ready().size() == 3 && podsOf("report").ready().size() == 1
       - podsOf("web").ready().size() == 2 && podsOf("report").ready().size() == 2

@@ -82,6 +82,7 @@ questions:
       The pods of quick have tolerationSeconds: 10. worker-1 loses power with one of them on it. When does a new pod
       run elsewhere?
     choices: [after about 10 seconds, after about a minute, after almost 6 minutes]
+    times: [10s, 1m, 6m]
     answer: 2
     shown: the pod of quick is replaced 10 s later
     because: |

@@ -78,6 +78,7 @@ questions:
     choices: [six, five, four]
     answer: 3
     shown: no worker takes the new ones
+    at: 8m
     holds:
       - podsOf("web").ready().size() == 6
       - podsOf("web").ready().size() == 5

@@ -3,7 +3,6 @@ package proof
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"time"
 
 	"ksim/scenarios"
@@ -18,33 +17,28 @@ func (c *Case) key(i int) []Fault {
 	if q.Measured != "" {
 		return nil
 	}
-	if q.Contradicts() {
-		return []Fault{c.fault(path+".at", 0, "change the text, or remove at:",
-			"the question says %q, and at: %s", words(q), scenarios.Duration(*q.At))}
-	}
 	for _, p := range c.Whole {
 		q, a := &p.Scenario.Questions[i], p.asked[i]
 		if fault := c.printed(i, p); fault != nil {
 			return []Fault{*fault}
 		}
+		if fault := c.timed(i, p); fault != nil {
+			return []Fault{*fault}
+		}
 		switch {
 		case !a.named:
 		case !a.known:
-			return []Fault{c.fault(path+".ask", p.Seed, "ask about an earlier moment, or let the run last longer",
+			return []Fault{c.fault(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
 				"the question is about %s (%s), and the run ends at %s", scenarios.Clock(a.at), about(q),
 				scenarios.Clock(time.Duration(p.Result.Duration)))}
 		case len(q.Holds) > 0:
 			if fault := c.claims(i, p); fault != nil {
 				return []Fault{*fault}
 			}
-			continue
-		case !a.shown && !p.shownBy(q, a.at):
-			return []Fault{c.fault(path+".ask", p.Seed, "ask about another moment, or change the steps or the answer",
+		case !a.shown:
+			return []Fault{c.fault(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
 				"the answer %q is not right at the moment that the question is about: %q does not hold at %s (%s)",
 				q.Choices[*q.Answer-1], q.Shown, scenarios.Clock(a.at), about(q))}
-		}
-		if fault := c.timed(i, p); fault != nil {
-			return []Fault{*fault}
 		}
 	}
 	return nil
@@ -52,22 +46,7 @@ func (c *Case) key(i int) []Fault {
 
 // about says which moment a question is about.
 func about(q *scenarios.Question) string {
-	if text := words(q); text != "" {
-		return fmt.Sprintf("%q, counted from %q", text, q.Before)
-	}
 	return fmt.Sprintf("%s after %q begins", scenarios.Duration(*q.At), q.Before)
-}
-
-func words(q *scenarios.Question) string {
-	moment, _ := q.Moment()
-	return moment.Words
-}
-
-// shownBy reports whether a question asks what happens until a time, and its expectation became true before that.
-func (p *Played) shownBy(q *scenarios.Question, until time.Duration) bool {
-	moment, _ := q.Moment()
-	at, known := p.shows(q.Shown)
-	return moment.By && known && at <= until
 }
 
 // claims judges what the file says about each choice.
@@ -113,25 +92,12 @@ func (c *Case) printed(i int, p *Played) *Fault {
 	return nil
 }
 
-// asksWhen tells questions whose answer is a time from others, whose choices may name times as well.
-var asksWhen = regexp.MustCompile(`(?i)\b(when|how long|how soon|how many (seconds|minutes|hours))\b[^.]*\?`)
-
-// Timed reports whether the choices of a question are times, and an expectation measures the right one.
-func Timed(s *scenarios.Scenario, q *scenarios.Question) bool {
-	e := expectation(s, q.Shown)
-	if e == nil || e.Eventually == "" || q.Measured != "" || !asksWhen.MatchString(q.Ask) {
-		return false
-	}
-	_, known := scenarios.TimeIn(string(q.Choices[*q.Answer-1]))
-	return known
-}
-
 // timed judges a question that asks when something happens: of the times that the choices name, the right one must be
 // the nearest to that of the run.
 func (c *Case) timed(i int, p *Played) *Fault {
 	q := &p.Scenario.Questions[i]
 	asked := p.step(q.Before)
-	if asked == nil || !Timed(p.Scenario, q) {
+	if asked == nil || len(q.Times) == 0 {
 		return nil
 	}
 	at, known := p.shows(q.Shown)
@@ -140,9 +106,11 @@ func (c *Case) timed(i int, p *Played) *Fault {
 	}
 	took := at - asked.T
 	nearest, least := 0, int64(0)
-	for n, choice := range q.Choices {
-		length, known := scenarios.TimeIn(string(choice))
-		if far := apart(took, length); known && (least == 0 || far < least) {
+	for n, length := range q.Times {
+		if length == nil {
+			continue
+		}
+		if far := apart(took, *length); least == 0 || far < least {
 			nearest, least = n, far
 		}
 	}
@@ -160,16 +128,4 @@ func (c *Case) timed(i int, p *Played) *Fault {
 func apart(a, b time.Duration) int64 {
 	a, b = max(a, 0)+time.Second, b+time.Second
 	return int64(max(a, b) * 1000 / min(a, b))
-}
-
-// Decided reports whether the plays prove that the key of a question is right and that its other choices are wrong.
-func Decided(s *scenarios.Scenario, q *scenarios.Question) bool {
-	return q.Measured != "" || len(q.Holds) > 0 || len(q.Prints) > 0 || Timed(s, q)
-}
-
-// Undecided returns how many questions rest on shown: alone.
-func (c *Case) Undecided() int {
-	return len(slices.DeleteFunc(slices.Clone(c.Scenario.Questions), func(q scenarios.Question) bool {
-		return Decided(c.Scenario, &q)
-	}))
 }

@@ -27,7 +27,8 @@ func TestTheAnswerKeysOfTheCourse(t *testing.T) {
 			thorough.OneOf(4, t)
 			t.Parallel()
 			for _, q := range s.Questions {
-				assert.True(t, Decided(s, &q), "nothing says what the choices mean: %s", q.Ask)
+				decided := q.Measured != "" || len(q.Holds) > 0 || len(q.Prints) > 0 || len(q.Times) > 0
+				assert.True(t, decided, "nothing says what the choices mean: %s", q.Ask)
 			}
 			played, err := playSteps(s, 1, nil)
 			require.NoError(t, err)
@@ -42,16 +43,15 @@ func TestTheAnswerKeysOfTheCourse(t *testing.T) {
 	}
 }
 
-// refusesOtherKeys tests that any other key of a question would be reported. Times are compared with times alone.
+// refusesOtherKeys tests that any other key of a question would be reported.
 func (c *Case) refusesOtherKeys(t *testing.T, i int) {
 	q := &c.Whole[0].Scenario.Questions[i]
 	if q.Measured != "" {
 		return
 	}
 	right := *q.Answer
-	times := Timed(c.Scenario, q) && len(q.Holds) == 0
 	for n, choice := range q.Choices {
-		if _, isTime := scenarios.TimeIn(string(choice)); n+1 == right || times && !isTime {
+		if n+1 == right {
 			continue
 		}
 		*q.Answer = n + 1
@@ -61,34 +61,35 @@ func (c *Case) refusesOtherKeys(t *testing.T, i int) {
 }
 
 // A question asked how many pods are ready ten minutes after a crash, and its key was right for eight: two minutes
-// later the scenario has repaired everything. The text alone gives it away, without at: and holds:.
-func TestAKeyIsRightAtTheMomentThatTheTextNames(t *testing.T) {
+// later the scenario has repaired everything. at: and shown: find that, without holds:.
+func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
 	for _, name := range []string{"no-room", "zone-loss-spread"} {
 		from, err := scenarios.Builtin(name)
 		require.NoError(t, err)
 		text := regexp.MustCompile(`    holds:\n(      - .*\n)+`).ReplaceAllString(string(from.Data), "")
-		for words, message := range map[string]string{ // any order: each by itself
-			"eight minutes later": "",
-			"ten minutes later":   `the answer "four" is not right at the moment that the question is about`,
-			"two hours later":     "and the run ends at",
+		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1) // the text does not count
+		for at, message := range map[string]string{                                         // any order: each by itself
+			"8m":  "",
+			"10m": `the answer "four" is not right at the moment that the question is about`,
+			"2h":  "and the run ends at",
 		} {
-			from.Data = []byte(strings.Replace(text, "eight minutes later", words, 1))
+			from.Data = []byte(strings.Replace(text, "\n    at: 8m\n    because", "\n    at: "+at+"\n    because", 1))
 			s, err := scenarios.Parse(from)
 			require.NoError(t, err)
 			played, err := playSteps(s, 1, nil)
 			require.NoError(t, err)
 			faults := (&Case{Scenario: s, Whole: []*Played{played}}).question(0)
 			if message == "" {
-				require.Empty(t, faults, words)
+				require.Empty(t, faults, at)
 				continue
 			}
-			require.Len(t, faults, 1, words)
+			require.Len(t, faults, 1, at)
 			require.Contains(t, faults[0].Message, message)
 		}
 	}
 }
 
-// Choices that are times need nothing else: the run measures which of them is the nearest.
+// Of choices that are times, the run measures which is the nearest.
 func TestAKeyThatIsATimeIsTheNearest(t *testing.T) {
 	const text = `ksim: 1
 name: small
@@ -99,6 +100,7 @@ questions:
   - before: it dies
     ask: When is it NotReady?
     choices: [at once, after 50 s, after 6 minutes, never]
+    times: [0s, 50s, 6m, ~]
     answer: 2
     shown: NotReady
 `
@@ -112,5 +114,23 @@ questions:
 		*s.Questions[0].Answer = wrong
 		require.Len(t, c.question(0), 1)
 		require.Contains(t, c.question(0)[0].Message, `"after 50 s" is nearer`)
+	}
+}
+
+func TestMistakesInMomentsAndTimesAreReported(t *testing.T) {
+	const head = `ksim: 1
+name: small
+steps: [{name: it dies, run: fault crash worker-1}]
+expect: [{name: off, eventually: '!machines["worker-1"].up'}]
+questions:
+  - {before: it dies, ask: "Is it off ten minutes later?", choices: [a, b], answer: 1, `
+	for _, c := range []struct{ rest, want string }{
+		{`holds: ["true", "false"]`, "at is missing"},
+		{`shown: off, times: [1s]`, "want a time for each of the 2 choices"},
+		{`shown: off, times: [~, 1s]`, "the right choice has none"},
+		{`times: [1s, 2s]`, "works only if shown names an expectation with eventually"},
+	} {
+		_, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(head + c.rest + "}\n")})
+		assert.ErrorContains(t, err, c.want)
 	}
 }

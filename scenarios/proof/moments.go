@@ -30,11 +30,11 @@ func newAsker(run *scenarios.Run, s *scenarios.Scenario) (*asker, error) {
 		holds: make([][]func() bool, len(s.Questions)), shown: make([]func() bool, len(s.Questions))}
 	for i := range s.Questions {
 		q := &s.Questions[i]
-		moment, named := q.Moment()
-		if !named || q.Measured != "" {
+		if q.At == nil || q.Measured != "" {
 			continue
 		}
-		a.answers[i].named, a.answers[i].after, a.open = true, moment.After, a.open+1
+		a.answers[i] = answered{named: true, after: *q.At}
+		a.open++
 		for _, claim := range q.Holds {
 			holds := func() bool { return false }
 			if claim.Condition != "" {

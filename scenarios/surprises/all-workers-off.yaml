@@ -69,6 +69,7 @@ questions:
     choices: [all six, "none, or those of one worker", as many as fit on the control plane node]
     answer: 2
     shown: after nine minutes at least four of six pods are not marked for deletion
+    at: 9m
     holds:
       - podsOf("web").terminating().size() == 6
       - podsOf("web").terminating().size() <= 2

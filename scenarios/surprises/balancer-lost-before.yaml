@@ -92,6 +92,7 @@ questions:
     choices: ["none, or those of some workers", all of them, only those on control plane nodes]
     answer: 1
     shown: at least one worker keeps its pods
+    at: 6m
     holds:
       - podsOf("web").terminating().size() <= 4
       - podsOf("web").terminating().size() == 6

@@ -138,6 +138,7 @@ questions:
     choices: [both, only the webhook's pod, only the shop's pod, neither]
     answer: 4
     shown: no pod is replaced, not even that of the webhook
+    at: 7m
     holds:
       - podsOf("policy/checker").on("worker-2").size() == 1 && podsOf("shop").on("worker-2").size() == 2
       - podsOf("policy/checker").on("worker-2").size() == 1 && podsOf("shop").on("worker-2").size() == 1

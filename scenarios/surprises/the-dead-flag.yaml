@@ -66,6 +66,7 @@ questions:
       This is v1.18, and the controller manager runs with --pod-eviction-timeout=2m. worker-1 loses power. When is its
       pod replaced?
     choices: [after 40 seconds, after 2 minutes, after almost 3 minutes, after almost 6 minutes]
+    times: [40s, 2m, 3m, 6m]
     answer: 4
     shown: its pod is replaced when the 300 s are over
     because: |

@@ -61,6 +61,7 @@ questions:
       This is v1.12, and the controller manager runs with --pod-eviction-timeout=2m. worker-1 loses power. When is its
       pod replaced?
     choices: [after 40 seconds, after 2 minutes, after 5 minutes, after almost 6 minutes]
+    times: [40s, 2m, 5m, 6m]
     answer: 2
     shown: a new pod runs on another worker at once
     because: |

@@ -66,8 +66,8 @@ func QuestionsOf(s *scenarios.Scenario, whole *story.Run) (all []Question, unfit
 		if right.Shown != nil {
 			asked.Shown = max(asked.Shown, time.Duration(right.Shown.T))
 		}
-		if m, known := q.Moment(); known { // that it asks about
-			asked.Shown = max(asked.Shown, at+m.After)
+		if q.At != nil {
+			asked.Shown = max(asked.Shown, at+*q.At)
 		}
 		asked.Shown = min(asked.Shown, whole.Duration)
 		all = append(all, asked)
