@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os/exec"
 	"path"
 	"runtime"
@@ -26,8 +27,21 @@ func serve(s *cli.Streams, pages map[string][]byte) {
 	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // it is no desktop
 		s.Note("no browser was found here; open the address in yours")
 	}
-	server := &http.Server{Handler: handler(pages), ReadHeaderTimeout: time.Minute}
+	server := &http.Server{Handler: localOnly(handler(pages)), ReadHeaderTimeout: time.Minute}
 	cli.Must(server.Serve(listener))
+}
+
+// localOnly refuses requests for other hosts than this machine. Otherwise a foreign web page could read the site by
+// pointing its own DNS name at 127.0.0.1.
+func localOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := (&url.URL{Host: r.Host}).Hostname()
+		if !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {
+			http.Error(w, "this site is served only as 127.0.0.1 or localhost", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 func handler(pages map[string][]byte) http.Handler {
@@ -41,7 +55,9 @@ func handler(pages map[string][]byte) http.Handler {
 			return
 		}
 		if _, there := pages[path.Join(name, "index.html")]; there {
-			http.Redirect(w, r, r.URL.Path+"/", http.StatusFound)
+			// The request's own path could begin with //, which names another host.
+			folder := strings.TrimSuffix("/"+name, "/") + "/"
+			http.Redirect(w, r, folder, http.StatusFound)
 			return
 		}
 		http.NotFound(w, r)
