@@ -35,7 +35,7 @@ func (o *newOptions) Do(s *cli.Streams, args []string) {
 		"%q: want the scenario's name, without .yaml: ksim new %s", name, plain)
 	cli.Refuse(!scenarios.ValidName(name),
 		"%q cannot be a scenario's name: want lower-case letters, digits and dashes, as in my-scenario", name)
-	template, next := "my-scenario", "learn"
+	template, next := "my-scenario", "run"
 	if o.Drill {
 		template, next = "my-drill", "drill"
 	}
