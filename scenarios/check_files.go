@@ -37,7 +37,7 @@ func (c *checker) checkFiles() {
 	}
 }
 
-// directories are on every machine, and so are those above them: hier(7), and where the contract has files.
+// directories are on every machine, and so are those above them: hier(7), and where ksim installs files.
 var directories = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
 	"/etc/systemd/system", "/home", "/mnt", "/opt", "/root/.kube", "/srv", manifestDir, "/usr/bin", "/usr/local/bin",
 	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}

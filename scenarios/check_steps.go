@@ -11,7 +11,7 @@ import (
 	"ksim/sim/shell"
 )
 
-// Defaults of the format that contract.md names.
+// Defaults of the format, as docs/scenarios.md describes them.
 const (
 	afterLastStep = 2 * time.Minute
 	whenTimeout   = 10 * time.Minute

@@ -247,7 +247,7 @@ func (t *tracker) closes(o *condition.Observer, now time.Duration) {
 	case "always":
 		t.decide(Pass, now, "from %s to %s%s", Clock(t.window.From), Clock(now), t.seen(o))
 	case "never":
-		unknown := "" // false by contract, and maybe not what was meant
+		unknown := "" // false by definition, and maybe not what was meant
 		if !t.known {
 			unknown = "; it could not be evaluated at any time" + t.why(o)
 		}

@@ -27,7 +27,7 @@ import (
 	"ksim/sim/shell"
 )
 
-// How long a cluster may take to become ready, chosen, and its pods to run: contract.md.
+// How long a run waits for its cluster to become ready, and then for the pods of its manifests to run.
 const (
 	readyWithin = 15 * time.Minute
 	podsWithin  = 5 * time.Minute

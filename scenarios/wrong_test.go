@@ -107,7 +107,7 @@ func TestFieldsOfTheClusterCanBeSet(t *testing.T) {
 	}
 }
 
-func TestClusterDefaultsAreThoseOfTheContract(t *testing.T) {
+func TestClusterDefaultsAreThoseOfTheDocuments(t *testing.T) {
 	s, err := Parse(
 		Source{Name: "d.yaml", Data: []byte("ksim: 1\nname: d\ncluster: {topology: stacked, zones: [a, b]}\n")},
 	)

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// The views are what conditions see of things that are not API objects. The tags are the names of contract and table.
+// The views are what conditions see of things that are not API objects. The tags are their names in conditions.
 
 type machineView struct {
 	Name       string            `json:"name"`

@@ -22,7 +22,7 @@ import (
 	"ksim/scenarios/source"
 )
 
-// Exit statuses, as the contract with scripts has them; ExitInterrupted is a shell's 128 + SIGINT.
+// Exit statuses, as ksim help exit-codes lists them; ExitInterrupted is a shell's 128 + SIGINT.
 const (
 	ExitOK          = 0
 	ExitFailed      = 1 // an expectation did not hold
