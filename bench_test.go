@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"ksim/cmd/ksim/memory"
+	_ "ksim/cmd/ksim/memory/tuned" // as in the command
 	"ksim/scenarios"
 	"ksim/sim"
 	"ksim/sim/api"

@@ -22,11 +22,13 @@ import (
 	"ksim/cmd/ksim/fence"
 	"ksim/cmd/ksim/files"
 	"ksim/cmd/ksim/grading"
+	_ "ksim/cmd/ksim/memory/tuned" // tunes the garbage collector
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/site"
 	"ksim/cmd/ksim/studies"
 	"ksim/scenarios"
 	"ksim/scenarios/source"
+	"ksim/sim/api/validation"
 	"ksim/sim/shell"
 	"ksim/sim/userland/program"
 )
@@ -173,6 +175,7 @@ var values = sync.OnceValue(func() *strings.Replacer {
 		"{file}", size(files.Most), "{folder}", size(files.MostInAll), "{ratio}", fmt.Sprint(files.Ratio),
 		"{snapshot}", size(files.MostOfSnapshot),
 		"{days}", fmt.Sprint(scenarios.MaxLength.Hours()/24), "{requests}", fmt.Sprint(scenarios.MaxRequests),
+		"{pods}", fmt.Sprint(validation.MaxPods),
 		"{commands}", strings.Join(program.Limits(), "\n"+strings.Repeat(" ", 37)), "{command list}", shell.CommandList(),
 		"{session}", child(fence.Limits{Time: grading.SessionTime, Memory: grading.SessionMemory}),
 		"{command}", child(commandLimits()),

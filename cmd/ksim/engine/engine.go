@@ -17,6 +17,7 @@ import (
 
 	"ksim/cmd/ksim/cli"
 	"ksim/cmd/ksim/cockpit"
+	_ "ksim/cmd/ksim/memory/tuned" // tunes the garbage collector
 	"ksim/cmd/ksim/pages"
 	"ksim/cmd/ksim/session"
 	"ksim/cmd/ksim/story"

@@ -7,6 +7,8 @@
 // What always holds: whoever has set GOGC or GOMEMLIMIT is left alone; what is alive decides, so a run that needs more
 // than the budget is slower, never ended.
 //
+// It does nothing unless the program has called Enable, which importing package tuned does.
+//
 // It is driven by Look, which whoever runs simulations calls now and again, from any goroutine.
 //
 // Start reading at Keeper.
@@ -14,18 +16,17 @@ package memory
 
 import (
 	"math"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
-
-	"ksim/cmd/ksim/memory/huge"
 )
 
 const (
 	// Budget is what the heap may grow to before it is collected, in bytes. With what the runtime and the program need
 	// besides (spans half used, tables, code: some two fifths), 500 nodes with 10,000 pods stay below 600 MiB.
-	Budget = huge.Size
+	Budget = 424 << 20
 	// Small is the budget of somebody who sits before a run for hours and goes back in it. What little is alive then is
 	// collected in a few milliseconds, and memory that serves again costs less than new memory.
 	Small = 128 << 20
@@ -34,6 +35,19 @@ const (
 	heapObjects = "/memory/classes/heap/objects:bytes"
 )
 
+// enabled is set by Enable, before main starts.
+var enabled bool
+
+// Enable lets this package tune the garbage collector of the process, unless the user has set GOGC or GOMEMLIMIT. It
+// must be called during initialization.
+func Enable() {
+	enabled = os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == ""
+	if enabled {
+		// At start, a program builds tables that it keeps, so collecting then is wasted work. Keep decides later on.
+		debug.SetGCPercent(400)
+	}
+}
+
 // Keeper holds a process to the budget. The zero Keeper leaves everything to the runtime.
 type Keeper struct {
 	lock   sync.Mutex
@@ -41,10 +55,10 @@ type Keeper struct {
 	limit  uint64 // collect when the heap is this large; 0: never
 }
 
-// Keep begins to hold the process to a budget in bytes.
+// Keep begins to hold the process to a budget in bytes. Without Enable, the Keeper does nothing.
 func Keep(budget int) *Keeper {
 	k := &Keeper{budget: uint64(budget)}
-	if unlimited() {
+	if enabled {
 		k.allow(4 << 20) // the least that the runtime takes for a heap
 	}
 	return k

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/cmd/ksim/memory/huge"
 )
 
 func TestHeapMayGrowToTheBudgetAndBeyondItByAShareOfWhatIsAlive(t *testing.T) {
@@ -17,6 +19,7 @@ func TestACollectionIsMadeWhenTheLimitIsReachedAndNotBefore(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	defer debug.SetGCPercent(100)
+	Enable()
 	var before, after debug.GCStats
 	k := Keep(Budget)
 	debug.ReadGCStats(&before)
@@ -38,7 +41,12 @@ func TestACollectionIsMadeWhenTheLimitIsReachedAndNotBefore(t *testing.T) {
 
 func TestWhoeverHasSetTheCollectorIsLeftAlone(t *testing.T) {
 	t.Setenv("GOGC", "100")
+	Enable()
 	k := Keep(Budget)
 	assert.Zero(t, k.limit)
 	k.Look()
+}
+
+func TestHugePagesCoverTheBudget(t *testing.T) {
+	assert.Equal(t, Budget, huge.Size)
 }
