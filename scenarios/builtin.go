@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"ksim/scenarios/source"
 )
 
 //go:embed */*.yaml
@@ -48,7 +46,7 @@ func BuiltinsOf(theme string) []string {
 	return files
 }
 
-// Builtin returns the file of a built-in scenario. Its error names the nearest one.
+// Builtin returns the file of a built-in scenario. Its error suggests the nearest names.
 func Builtin(name string) (Source, error) {
 	for _, theme := range Themes() {
 		if !slices.Contains(BuiltinsOf(theme), name) {
@@ -57,8 +55,7 @@ func Builtin(name string) (Source, error) {
 		data, err := embedded.ReadFile(theme + "/" + name + ".yaml")
 		return Source{Name: name + ".yaml", Data: data, Builtin: true}, err
 	}
-	return Source{}, fmt.Errorf("no scenario %q%s; there are: %s", name, source.Suggest(name, Builtins()),
-		strings.Join(Builtins(), ", "))
+	return Source{}, UnknownScenario(name)
 }
 
 // Summary is what a list says of a built-in scenario. Its JSON is the interface of ksim list.
@@ -71,6 +68,7 @@ type Summary struct {
 	Minutes   int      `json:"minutes"`   // of virtual time; at least that, where steps wait for something
 	Questions bool     `json:"questions"` // there are some
 	Drill     bool     `json:"drill"`     // it can be played as one
+	Lesson    string   `json:"-"`
 }
 
 // Summaries returns the built-in scenarios in the order in which they are best read: by theme, what is easy first, then
@@ -105,8 +103,8 @@ type Chapter struct {
 	Lessons, Drills []string
 }
 
-// guide returns the chapters of docs/guide, with the scenarios that each of them names, in its order.
-func guide() []Chapter {
+// Guide returns the chapters of docs/guide, with the scenarios that each of them names, in its order.
+func Guide() []Chapter {
 	return []Chapter{
 		{"A cluster, and what is in it", []string{"crash-or-delete"}, []string{"node-repair"}},
 		{"A worker dies", []string{"node-failure", "back-in-time", "not-rebalanced"}, []string{"survive-a-zone"}},
@@ -133,7 +131,7 @@ func Course() []Chapter {
 	if err != nil {
 		panic(err) // cannot fail: tests read all of them
 	}
-	chapters := guide()
+	chapters := Guide()
 	taken := map[string]bool{}
 	for _, c := range chapters {
 		for _, name := range slices.Concat(c.Lessons, c.Drills) {
@@ -166,7 +164,7 @@ func summarize(from Source) (*Summary, error) {
 		key := text[at[2]:at[3]]
 		parts[key] = true
 		switch key {
-		case "ksim", "name", "title", "level", "claims", "seed", "params", "vary", "duration":
+		case "ksim", "name", "title", "level", "lesson", "claims", "seed", "params", "vary", "duration":
 			head += text[at[0]:begins[i+1][0]]
 		case "steps":
 			if !parts["duration"] {
@@ -187,7 +185,8 @@ func summarize(from Source) (*Summary, error) {
 	}
 	length = or(c.Duration, length+afterLastStep)
 	return &Summary{Level: cmp.Or(c.Level, Levels()[0]), Title: c.Title, Claims: append([]string{}, c.Claims...),
-		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"]}, nil
+		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
+		Lesson: c.Lesson}, nil
 }
 
 // Levels returns the levels of scenarios, the easiest first.

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -145,8 +146,7 @@ func topologyOf(value *source.Node) *source.Node {
 func NamedTopology(name string) (*Topology, error) {
 	p := patternOf(name)
 	if p == nil {
-		return nil, fmt.Errorf("no topology %q%s; there are: %s", name, source.Suggest(name, TopologyNames()),
-			strings.Join(TopologyNames(), ", "))
+		return nil, fmt.Errorf("no topology %q%s; ksim topology list shows all", name, SuggestTopologies(name))
 	}
 	c := newChecker(Source{Name: p.file + ".yaml"}, nil)
 	t, err := c.topology(p.read())
@@ -276,7 +276,7 @@ func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 	names := append(topologyKinds(), TopologyNames()[1:]...)
 	if !slices.Contains(topologyKinds(), n.Text) {
 		d.Problems.At(n, "topology: %s%s; allowed: %s, and the names of ksim topology list", n.Describe(),
-			source.Suggest(n.Text, names), strings.Join(topologyKinds(), ", "))
+			cmp.Or(source.Suggest(n.Text, names), SuggestTopologies(n.Text)), strings.Join(topologyKinds(), ", "))
 		return
 	}
 	*k = TopologyKind(n.Text)

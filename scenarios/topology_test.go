@@ -37,7 +37,7 @@ func TestNamedTopologiesHaveTheirMachines(t *testing.T) {
 		require.Equal(t, want, machinesOf(topology.Spec), name)
 	}
 	_, err := NamedTopology("stacked-8")
-	require.ErrorContains(t, err, `no topology "stacked-8" (did you mean "stacked-2"?); there are: single, `)
+	require.ErrorContains(t, err, `no topology "stacked-8" (did you mean "stacked-2", "stacked-3", `)
 }
 
 // A topology may be named in the file, where fields beside it win, or with --set, where it replaces the scenario's own

@@ -160,7 +160,7 @@ func (c *course) fly() {
 	if next := c.next(nil); next != nil {
 		fmt.Fprintf(c.Out, "To continue with %s:  ksim learn\n", next.scenario)
 	} else {
-		fmt.Fprintln(c.Out, "You have done the whole course. ksim list shows all scenarios and drills.")
+		fmt.Fprintln(c.Out, "You have done the whole course. ksim list --all shows all scenarios and drills.")
 	}
 	if len(c.Missed) > 0 {
 		first := slices.MinFunc(c.Missed, func(a, b missed) int { return cmp.Compare(a.Due, b.Due) })

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -22,38 +23,110 @@ import (
 type listOptions struct {
 	Theme, Level, Output cli.Choice
 	Claim                string
+	All, Drills          bool
+}
+
+// section is a group of scenarios under a heading: a chapter of the course, or a theme.
+type section struct {
+	heading string
+	rows    []scenarios.Summary
 }
 
 // Do lists the built-in scenarios.
-func (o *listOptions) Do(s *cli.Streams, _ []string) {
-	o.Claim = strings.ToUpper(o.Claim)
+func (o *listOptions) Do(s *cli.Streams, terms []string) {
 	all, err := scenarios.Summaries()
 	cli.Must(err)
-	rows, claims := []scenarios.Summary{}, []string{}
-	for _, c := range all {
-		claims = append(claims, c.Claims...)
-		if strings.HasPrefix(c.Theme, string(o.Theme)) && strings.HasPrefix(c.Level, string(o.Level)) &&
-			(o.Claim == "" || slices.Contains(c.Claims, o.Claim)) {
-			rows = append(rows, c)
-		}
-	}
-	slices.Sort(claims)
-	cli.Refuse(o.Claim != "" && !slices.Contains(claims, o.Claim),
-		"--claim: no scenario has the claim %q%s; there are: %s", o.Claim,
-		source.Suggest(o.Claim, claims), strings.Join(slices.Compact(claims), ", "))
+	o.Claim = strings.ToUpper(o.Claim)
+	cli.Check(checkClaim(o.Claim, all))
+	query := strings.Join(terms, " ")
+	rows := o.filter(all, query)
 	s.Answer(o.Output, rows)
-	switch {
-	case len(rows) == 0:
-		s.Note("no built-in scenario fits all of that")
-	case s.OutTerm:
+	if len(rows) == 0 {
+		s.Note("no built-in scenario fits all of that%s", scenarios.SuggestScenarios(query))
+		return
+	}
+
+	onlyCourse := !o.All && !o.Drills && query == "" && o.Theme == "" && o.Level == "" && o.Claim == ""
+	sections := byTheme(rows)
+	if onlyCourse {
+		sections = byChapter(rows)
+	}
+	if s.OutTerm {
 		width := s.Style("auto").Width
 		if s.Getenv("COLUMNS") == "" { // a table may be wider than a text
 			width = max(width, s.Width)
 		}
-		writeCourse(layout.Page{Writer: s.Out, Width: width}, rows)
-	default:
-		for _, r := range rows {
-			fmt.Fprintf(s.Out, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.Claims, ","), r.Theme,
+		writeSections(layout.Page{Writer: s.Out, Width: width}, sections)
+	} else {
+		writeFields(s.Out, sections)
+	}
+	if onlyCourse {
+		s.Note("This is the course. ksim list --all shows all %d scenarios; ksim list etcd searches them.", len(all))
+	}
+}
+
+// checkClaim returns an error if a claim is given that no scenario has.
+func checkClaim(claim string, all []scenarios.Summary) error {
+	var claims []string
+	for _, summary := range all {
+		claims = append(claims, summary.Claims...)
+	}
+	if claim == "" || slices.Contains(claims, claim) {
+		return nil
+	}
+	slices.Sort(claims)
+	return fmt.Errorf("--claim: no scenario has the claim %q%s; there are: %s", claim, source.Suggest(claim, claims),
+		strings.Join(slices.Compact(claims), ", "))
+}
+
+// filter returns the scenarios that match the flags and the search terms.
+func (o *listOptions) filter(all []scenarios.Summary, query string) []scenarios.Summary {
+	rows := []scenarios.Summary{}
+	for _, summary := range all {
+		switch {
+		case o.Theme != "" && summary.Theme != string(o.Theme):
+		case o.Level != "" && summary.Level != string(o.Level):
+		case o.Claim != "" && !slices.Contains(summary.Claims, o.Claim):
+		case o.Drills && !summary.Drill:
+		case summary.Matches(query):
+			rows = append(rows, summary)
+		}
+	}
+	return rows
+}
+
+// byTheme groups scenarios that are sorted by theme.
+func byTheme(rows []scenarios.Summary) []section {
+	var sections []section
+	for i, row := range rows {
+		if i == 0 || row.Theme != rows[i-1].Theme {
+			sections = append(sections, section{heading: row.Theme})
+		}
+		last := &sections[len(sections)-1]
+		last.rows = append(last.rows, row)
+	}
+	return sections
+}
+
+// byChapter returns the scenarios of the guide's chapters, in the guide's order.
+func byChapter(all []scenarios.Summary) []section {
+	var sections []section
+	for number, chapter := range scenarios.Guide() {
+		next := section{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
+		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
+			i := slices.IndexFunc(all, func(s scenarios.Summary) bool { return s.Name == name })
+			next.rows = append(next.rows, all[i])
+		}
+		sections = append(sections, next)
+	}
+	return sections
+}
+
+// writeFields writes the list for a program: a line of tab-separated fields for each scenario.
+func writeFields(w io.Writer, sections []section) {
+	for _, section := range sections {
+		for _, r := range section.rows {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.Claims, ","), r.Theme,
 				r.Minutes, strings.Join(also(r), ","))
 		}
 	}
@@ -70,22 +143,24 @@ func also(r scenarios.Summary) (commands []string) {
 	return commands
 }
 
-// writeCourse writes the list for a person, with as many columns as leave room for the titles, and what to type next.
-func writeCourse(page layout.Page, rows []scenarios.Summary) {
+// writeSections writes the list for a person, with as many columns as leave room for the titles, and what to type next.
+func writeSections(page layout.Page, sections []section) {
 	table := [][]string{{"NAME", "LEVEL", "TIME", "ALSO", "CLAIMS", "TITLE"}}
-	theme := ""
-	for _, r := range rows {
-		if r.Theme != theme {
-			theme = r.Theme
-			table = append(table, make([]string, 6), []string{theme, "", "", "", "", ""})
+	var rows []scenarios.Summary
+	for _, section := range sections {
+		table = append(table, make([]string, 6), []string{section.heading})
+		for _, r := range section.rows {
+			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes),
+				strings.Join(also(r), ", "), strings.Join(r.Claims, " "), r.Title})
 		}
-		table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes), strings.Join(also(r), ", "),
-			strings.Join(r.Claims, " "), r.Title})
+		rows = append(rows, section.rows...)
 	}
 	// chosen: a name takes 35 columns, and each other cell about 12; with 40 for the title, most need two lines
 	shown := min(1+max(page.Width-75, 0)/12, len(table[0])-1)
 	for i, row := range table {
-		table[i] = append(row[:shown:shown], row[len(row)-1])
+		if len(row) > 1 { // not a heading
+			table[i] = append(row[:shown:shown], row[len(row)-1])
+		}
 	}
 	page.Table(table)
 	fmt.Fprintln(page)

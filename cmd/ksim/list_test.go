@@ -28,7 +28,7 @@ func TestListFitsTheTerminal(t *testing.T) {
 		{140, "NAME LEVEL TIME ALSO CLAIMS TITLE"},
 	} {
 		var out bytes.Buffer
-		writeCourse(layout.Page{Writer: &out, Width: c.width}, rows)
+		writeSections(layout.Page{Writer: &out, Width: c.width}, byTheme(rows))
 		heading, _, _ := strings.Cut(out.String(), "\n")
 		require.Equal(t, c.headings, strings.Join(strings.Fields(heading), " "), "%d columns", c.width)
 		for line := range strings.Lines(out.String()) {

@@ -93,7 +93,7 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 	cli.Group(topology)
 	topology.AddCommand(command("topology-list", &topologyList{}), command("topology-show [topology]...", &topologyShow{}),
 		command("topology-compare <topology>...", studies.NewTopologies()))
-	in("learn", command("list", &listOptions{}), command("learn [scenario]", &learnOptions{}),
+	in("learn", command("list [term]...", &listOptions{}), command("learn [scenario]", &learnOptions{}),
 		command("drill <scenario>", &drillOptions{}),
 		command("grade <scenario> <file|folder>...", &grading.Request{Seeds: 1}))
 	in("run", command("run <scenario>...", &studies.Run{Runs: 1}), command("shell [scenario]", &shellOptions{}),

@@ -36,19 +36,16 @@ var clusters embed.FS // never written to
 
 // Find returns the file that a person means by a word: a built-in scenario's name, or a path.
 func Find(word string) scenarios.Source {
-	names := scenarios.Builtins()
-	if slices.Contains(names, word) {
+	if slices.Contains(scenarios.Builtins(), word) {
 		return Got(scenarios.Builtin(word))
 	}
 	if IsFile(word) {
 		return ReadFile(word, "a scenario file")
 	}
 	text, err := clusters.ReadFile("clusters/" + word + ".yaml")
-	near, others := source.Suggest(word, names), "ksim list shows all"
-	if near == "" {
-		others = "there are: " + strings.Join(names, ", ")
+	if err != nil {
+		Check(fmt.Errorf("%w (or name a file)", scenarios.UnknownScenario(word)))
 	}
-	Refuse(err != nil, "unknown scenario %q%s; %s (or name a file)", word, near, others)
 	return scenarios.Source{Name: word, Data: text}
 }
 
@@ -248,7 +245,8 @@ func paramsOf(set []string) (params []scenarios.Param) {
 // MustBeDrill ends a command if the scenario cannot be graded.
 func (in *Input) MustBeDrill() {
 	if !drill.Is(in.Scenario) {
-		Refuse(true, "%s is not a drill, because it has no grade:. The drills are:%s", in.Word, ListedDrills())
+		Refuse(true, "%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
+			scenarios.SuggestDrills(in.Name))
 	}
 }
 
@@ -286,7 +284,7 @@ func findTopology(word string) *scenarios.Topology {
 		return Got(scenarios.NamedTopology(word))
 	}
 	Refuse(!IsFile(word), "unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
-		word, source.Suggest(word, scenarios.TopologyNames()))
+		word, scenarios.SuggestTopologies(word))
 	t := Got(scenarios.ParseTopology(ReadFile(word, "a file with a section cluster:")))
 	t.Name = word
 	return t
