@@ -3,6 +3,7 @@ package drill
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ type Exam struct {
 
 // Part is a drill of an exam.
 type Part struct {
-	Drill  string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file whose path begins at the exam's folder"`
+	Drill  string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
 	Points int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
 	Sealed string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
 	// Scenario is what Drill means. Whoever has read the exam finds it.
@@ -58,6 +59,9 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 	for i := range e.Drills {
 		p := &e.Drills[i]
 		check(p.Points > 0, &p.Points, "points: %d, want a number above 0", p.Points)
+		check(filepath.IsLocal(p.Drill), &p.Drill,
+			"drill: %q, want a built-in drill, or a relative path that stays inside the exam's folder", p.Drill)
+		check(!strings.Contains(p.Drill, "?"), &p.Drill, "drill: %q, want a name or a file without parameters", p.Drill)
 		twice := slices.ContainsFunc(e.Drills[:i], func(other Part) bool { return other.Drill == p.Drill })
 		check(!twice, &p.Drill, "drill: %s is in this exam twice", p.Drill)
 	}

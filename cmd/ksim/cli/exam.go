@@ -2,6 +2,8 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,11 +52,7 @@ func ExamOf(word string, learner bool) *Exam {
 func drillOf(p *drill.Part, exam string) Input {
 	word := p.Drill
 	if p.Sealed == "" {
-		beside := filepath.Join(filepath.Dir(exam), word)
-		if !slices.Contains(scenarios.Builtins(), word) && !filepath.IsAbs(word) && IsFile(beside) {
-			word = beside
-		}
-		return (&Request{AsWritten: true}).Load(word)[0]
+		return (&Request{}).Load(Got(locateDrill(word, exam)))[0]
 	}
 	from, sealed, err := drill.Unseal(exam, []byte("\n"+p.Sealed))
 	Refuse(!sealed, "%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
@@ -62,6 +60,29 @@ func drillOf(p *drill.Part, exam string) Input {
 	in := Input{Word: word, Moment: MomentOf(word), read: []scenarios.Source{from}}
 	in.parse(&Request{})
 	return in
+}
+
+// locateDrill returns the name of a built-in drill, or the path of a drill's file. The file must be inside the exam's
+// folder, also when symbolic links are followed.
+func locateDrill(name, exam string) (string, error) {
+	if slices.Contains(scenarios.Builtins(), name) {
+		return name, nil
+	}
+	folder, err := os.OpenRoot(filepath.Dir(exam))
+	if err != nil {
+		return "", err
+	}
+	defer folder.Close()
+	info, err := folder.Stat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && scenarios.ValidName(name):
+		return "", fmt.Errorf("%s: %w", exam, scenarios.UnknownScenario(name))
+	case err != nil:
+		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", exam, name, files.Reason(err))
+	case !info.Mode().IsRegular():
+		return "", fmt.Errorf("%s: drill %s is not a regular file", exam, name)
+	}
+	return filepath.Join(filepath.Dir(exam), name), nil
 }
 
 // Unpack returns words that name the drills. Those of a sealed exam are written to files in a folder.
