@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -444,10 +445,14 @@ func isAnonymous(r *api.Request) bool {
 	return r.Token == "" && (r.User == "" || r.User == anonymousUser && (r.As == nil || r.As.User == anonymousUser))
 }
 
-// authorize lets everybody pass once the authorizer knows its roles. Before, with RBAC, only the API server itself and
-// kubelets (whom the Node authorizer knows by rules of its own) may do anything: others get 403.
+// authorize lets everybody pass once the authorizer knows its roles. Until then RBAC answers 403, and only those
+// pass who need no roles: the API server itself, kubelets (the Node authorizer) and the group system:masters (apiserver
+// pkg/authorization/authorizerfactory NewPrivilegedGroups). kubeadm's admin.conf was in that group before v1.29.
 func (s *Server) authorize(r *api.Request) error {
 	if s.rolesKnown || r.User == loopbackUser || strings.HasPrefix(r.User, "system:node:") {
+		return nil
+	}
+	if slices.Contains(userOf(r, s.release).Groups, mastersGroup) {
 		return nil
 	}
 	user := r.User

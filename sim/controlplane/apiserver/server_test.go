@@ -85,6 +85,34 @@ func TestComponentsAreForbiddenUntilRolesAreKnown(t *testing.T) {
 		`cannot get resource "configmaps" in API group "" in the namespace "kube-system"`, texts[0])
 }
 
+// Since v1.29 the administrator's rights come from a ClusterRoleBinding, so a starting server refuses them, too.
+func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
+	for _, test := range []struct {
+		minor     int
+		user      string
+		forbidden bool
+	}{
+		{12, "kubernetes-admin", false},
+		{28, "kubernetes-admin", false},
+		{29, "kubernetes-admin", true},
+		{29, "kubernetes-super-admin", false},
+	} {
+		b := newBenchOf(t, test.minor)
+		forbidden, answered := false, false
+		b.user.Go("kubectl", func(p *sim.Proc) {
+			for !answered {
+				_, err := b.client.Do(p, &api.Request{Verb: api.List, Resource: api.Namespaces, User: test.user})
+				forbidden = forbidden || apierrors.IsForbidden(err)
+				answered = err == nil
+				p.Sleep(100 * time.Millisecond)
+			}
+		})
+		b.run(10 * time.Second)
+		assert.True(t, answered, "v1.%d, %s", test.minor, test.user)
+		assert.Equal(t, test.forbidden, forbidden, "v1.%d, %s", test.minor, test.user)
+	}
+}
+
 func TestUnknownFlagEndsTheProcess(t *testing.T) {
 	b := newBench(t, "--no-such-flag")
 	var status hardware.ExitStatus
