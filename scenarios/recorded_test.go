@@ -269,7 +269,7 @@ func (r recording) play(t *testing.T) []string {
 		}
 		result, err := typist.enter(command, pause)
 		require.NoError(t, err, c.command)
-		said = append(said, normalise(c.command, result.Stdout, result.Stderr, strconv.Itoa(result.Exit)))
+		said = append(said, normalise(c.command, result.Stdout, withoutAdvice(result.Stderr), strconv.Itoa(result.Exit)))
 	}
 	return said
 }

@@ -54,22 +54,22 @@ func TestVersionSkewIsToldOnce(t *testing.T) {
 	}{
 		"a kubelet that is newer": {"v1.32", `
       ssh worker-1 "` + repository("1.33") + `"
-      ssh worker-1 "apt-get install -y kubelet=1.33.0; systemctl restart kubelet; sleep 5; systemctl restart kubelet"`,
+      ssh worker-1 "apt-get install -y kubelet=1.33.0-*; systemctl restart kubelet; sleep 5; systemctl restart kubelet"`,
 			[]string{"worker-1: kubelet v1.33.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be up to 3 minor " +
 				"releases older and never newer"}},
 		"a kubelet that is too old": {"v1.27", `
       ssh worker-1 "` + repository("1.25") + `"; ssh worker-2 "` + repository("1.24") + `"
-      ssh worker-1 "apt-get install -y --allow-downgrades kubelet=1.25.0; systemctl restart kubelet"
-      ssh worker-2 "apt-get install -y --allow-downgrades kubelet=1.24.0; systemctl restart kubelet"`,
+      ssh worker-1 "apt-get install -y --allow-downgrades kubelet=1.25.0-*; systemctl restart kubelet"
+      ssh worker-2 "apt-get install -y --allow-downgrades kubelet=1.24.0-*; systemctl restart kubelet"`,
 			[]string{"worker-2: kubelet v1.24.0 does not go with kube-apiserver v1.27.9 on cp-1: it may be up to 2 minor " +
 				"releases older and never newer"}},
 		"kubectl": {"v1.32", `
-      ` + repository("1.33") + `; apt-get install -y kubectl=1.33.0; kubectl get nodes
-      ` + repository("1.34") + `; apt-get install -y kubectl=1.34.0; kubectl get nodes`,
+      ` + repository("1.33") + `; apt-get install -y kubectl=1.33.0-*; kubectl get nodes
+      ` + repository("1.34") + `; apt-get install -y kubectl=1.34.0-*; kubectl get nodes`,
 			[]string{"admin: kubectl v1.34.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be one minor " +
 				"release older or newer"}},
 		"up to v1.19 controllers and schedulers reach masters that are not upgraded yet": {"v1.18", `
-      ssh cp-1 "apt-get install -y kubeadm=1.19.0; kubeadm upgrade apply -y v1.19.0"`,
+      ssh cp-1 "apt-get install -y kubeadm=1.19.0-*; kubeadm upgrade apply -y v1.19.0"`,
 			[]string{"cp-1: kube-controller-manager v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one " +
 				"minor release older and never newer",
 				"cp-1: kube-scheduler v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one minor release " +
@@ -107,11 +107,11 @@ cluster: {kubernetes: v1.12, controlPlanes: 3, workers: 1}
 traffic: [{name: reads, api: read, every: 500ms}]
 steps:
   - name: the first
-    run: ssh cp-1 "apt-get install -y kubeadm=1.13.0 && kubeadm upgrade apply -y v1.13.0"
+    run: ssh cp-1 "apt-get install -y kubeadm=1.13.0-* && kubeadm upgrade apply -y v1.13.0"
   - name: the others
     run: |
       for master in cp-2 cp-3; do
-        ssh $master "apt-get install -y kubeadm=1.13.0 && kubeadm upgrade node experimental-control-plane" || exit 1
+        ssh $master "apt-get install -y kubeadm=1.13.0-* && kubeadm upgrade node experimental-control-plane" || exit 1
       done
     output: 'The control plane instance for this node was successfully updated!'
   - name: all servers are new
@@ -134,7 +134,7 @@ func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 		"v1.26": {"1.28.0", "[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n",
 			"[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n"},
 	} {
-		said := typed(t, release, "ssh cp-1 '"+repository(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"'",
+		said := typed(t, release, "ssh cp-1 '"+repository(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"-*'",
 			"ssh cp-1 kubeadm upgrade apply -y v"+says[0], "ssh cp-1 kubeadm upgrade plan")
 		for i, want := range says[1:] {
 			require.Contains(t, said[i+1], "\n"+want+"To see the stack trace")

@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/sim"
@@ -56,6 +57,11 @@ func (sc *subConn) connect() {
 		return
 	}
 	sc.dialing, sc.began = true, c.now()
+	if c.config.StrictURLs && HasBracketedIPv4(sc.endpoint) {
+		sc.failed(fmt.Errorf("transport: Error while dialing: dial tcp: address %s: too many colons in address",
+			sc.endpoint))
+		return
+	}
 	limit := max(minConnectTimeout, sc.backoff())
 	timeout := c.scope().After(limit, "connect time-out", func() { sc.failed(hardware.ErrDialTimeout) })
 	sc.cancel = c.process.Dial(sc.endpoint, limit, func(conn *hardware.Conn, err error) {
@@ -85,6 +91,13 @@ func (sc *subConn) connect() {
 			}
 		})
 	})
+}
+
+// HasBracketedIPv4 reports whether a URL has brackets around a host that is not an IPv6 address.
+func HasBracketedIPv4(url string) bool {
+	_, rest, bracketed := strings.Cut(url, "://[")
+	host, _, _ := strings.Cut(rest, "]")
+	return bracketed && !strings.Contains(host, ":")
 }
 
 // backoff is how long after the beginning of an attempt the next may begin.

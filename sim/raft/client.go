@@ -13,6 +13,9 @@ type ClientConfig struct {
 	KeepAliveTimeout time.Duration // kube-apiserver: 10s
 	Credentials      *Credentials  // nil: those of a client that is set up well, as an API server's
 	Failed           func(Attempt) // told of each attempt that failed, as clientv3's log is; nil: nobody
+	// StrictURLs is set for programs whose URL parser allows brackets only around IPv6 addresses. They dial a URL such
+	// as https://[127.0.0.1]:2379 as if all of it were an address, and never connect.
+	StrictURLs bool
 	// Unreachable is told of each attempt to connect that failed, as gRPC's log is; nil: nobody.
 	Unreachable func(endpoint string, err error)
 }

@@ -79,7 +79,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	}
 	initial, err := parseInitialCluster(s.config.InitialCluster)
 	if err != nil {
-		return err
+		return fmt.Errorf("error setting up initial cluster: %w", err)
 	}
 	if err := s.verifyInitial(initial); err != nil {
 		return err

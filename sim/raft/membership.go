@@ -46,12 +46,9 @@ func firstBytes(b []byte) uint64 {
 func parseInitialCluster(list string) (map[string][]string, error) {
 	urls := map[string][]string{}
 	for _, pair := range splitURLs(list) {
-		name, url, found := strings.Cut(pair, "=")
-		if !found || name == "" || url == "" {
-			return nil, fmt.Errorf("error setting up initial cluster: empty URL given for %q", name)
-		}
+		name, url, _ := strings.Cut(pair, "=")
 		if !strings.HasPrefix(url, "http://") && !strings.HasPrefix(url, "https://") {
-			return nil, fmt.Errorf("error setting up initial cluster: URL scheme must be http, https, unix, or unixs: %s", url)
+			return nil, fmt.Errorf("URL scheme must be http, https, unix, or unixs: %s", url)
 		}
 		urls[name] = append(urls[name], url)
 	}

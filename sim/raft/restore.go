@@ -67,6 +67,17 @@ func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restoration, error) 
 	return &Restoration{c, disk, bootstrapMembership(initial, c.InitialClusterToken), s.config}, nil
 }
 
+// CheckInitialCluster returns an error unless the flags --name, --initial-cluster and --initial-advertise-peer-urls
+// are well-formed and agree with each other.
+func CheckInitialCluster(name, initialCluster string, peerURLs []string) error {
+	initial, err := parseInitialCluster(initialCluster)
+	if err != nil {
+		return err
+	}
+	s := &Server{config: &Config{Name: name, InitialCluster: initialCluster, AdvertisePeerURLs: peerURLs}}
+	return s.verifyInitial(initial)
+}
+
 // Run writes a data directory from a saved snapshot: all keys with their revisions, a new membership, new IDs. It is
 // offline: the disk is all that it touches. Errors are etcdutl's.
 func (r *Restoration) Run(file *Database) error {

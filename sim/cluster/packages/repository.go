@@ -112,15 +112,13 @@ func (p Repository) Versions() []string {
 	return list
 }
 
-// Find returns the version in the repository that a request names: 1.36.0, 1.36.0-1.1, 1.36.0-*, 1.36.*.
+// Find returns the version in the repository that a request names: 1.36.0-1.1, 1.36.0-*, 1.36.0*, 1.36.*. As with
+// apt, a version without its revision, such as 1.36.0, matches nothing.
 func (p Repository) Find(request string) (version string, ok bool) {
 	versions := p.Versions()
-	number, _, revised := strings.Cut(request, "-")
+	number, _, _ := strings.Cut(strings.TrimSuffix(request, "*"), "-")
 	if r, err := api.ParseRelease(number); err == nil && strings.Count(number, ".") == 2 && p.has(r) {
 		versions = []string{p.version(r)}
-		if !revised {
-			request += "-*"
-		}
 	}
 	for _, version := range versions {
 		if matches, _ := path.Match(request, version); matches { // a bad pattern matches nothing

@@ -6,6 +6,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
+	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"
 )
 
@@ -56,6 +57,11 @@ func (h host) Script(m *hardware.Machine, path string) (script program.Script, o
 		script, ok = examination.Scripts[m.Name][path]
 	}
 	return script, ok
+}
+
+// CommandNotFound returns advice on a command that does not exist, if there is any.
+func (h host) CommandNotFound(m *hardware.Machine, args []string) program.Advice {
+	return advice.CommandNotFound(h.Cluster, m, args)
 }
 
 // Visits reports whether a shell belongs to an examination and is on a machine that others have used.

@@ -7,6 +7,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/packages"
+	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"
 )
 
@@ -81,6 +82,7 @@ type change struct {
 	*call
 	upgrade, yes, held, down, again bool
 
+	named                []string // the packages of Kubernetes on the command line
 	installed            []packages.Package
 	wanted               []packages.Package
 	upgraded, added, low []string
@@ -89,12 +91,14 @@ type change struct {
 
 func (g *change) run(requests []string) int {
 	g.installed = packages.Installed(g.Env.Machine)
-	if len(requests) == 0 && g.upgrade {
-		for _, p := range g.installed {
-			if !p.Held {
-				requests = append(requests, p.Name)
-			}
+	for _, request := range requests {
+		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.Names(), name) {
+			g.named = append(g.named, name)
 		}
+	}
+	others := g.otherUpgrades()
+	for _, p := range others {
+		requests = append(requests, p.Name)
 	}
 	g.Printf("Reading package lists... Done\nBuilding dependency tree... Done\nReading state information... Done\n")
 	for _, request := range requests {
@@ -121,7 +125,34 @@ func (g *change) run(requests []string) int {
 	case (len(g.kept) > 0 && !g.held || len(g.low) > 0) && !g.yes && !g.confirm():
 		return g.Failf(1, "Abort.")
 	}
-	return g.install()
+	status := g.install()
+	if status == 0 && g.overshoots(others) {
+		g.Advise(advice.UpgradedTooMuch(others))
+	}
+	return status
+}
+
+// otherUpgrades returns the installed packages that change although they are not named: apt-get upgrade takes every
+// package that is not held to its newest version, also when the command line names some.
+func (g *change) otherUpgrades() []packages.Package {
+	if !g.upgrade {
+		return nil
+	}
+	var others []packages.Package
+	for _, p := range g.installed {
+		if !p.Held && !slices.Contains(g.named, p.Name) && candidate(g.Env.Machine, p.Name) != p.Version {
+			others = append(others, p)
+		}
+	}
+	return others
+}
+
+// overshoots reports whether the other packages have gone to a later minor release than the first named one.
+func (g *change) overshoots(others []packages.Package) bool {
+	if len(others) == 0 || len(g.named) == 0 || g.find(g.named[0]) == nil {
+		return false
+	}
+	return releaseOf(g.find(others[0].Name).Version).Minor > releaseOf(g.find(g.named[0]).Version).Minor
 }
 
 // confirm asks whether to go on.
@@ -164,7 +195,12 @@ func (g *change) plan(request string) int {
 		found = find(g.Env.Machine, name, version)
 	}
 	if found == "" {
-		return g.Failf(exitFailed, "E: Version '%s' for '%s' was not found", version, name)
+		g.Printf("Package %s is not available, but is referred to by another package.\n"+
+			"This may mean that the package is missing, has been obsoleted, or\n"+
+			"is only available from another source\n\n", name)
+		g.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
+		g.Advise(advice.MissingVersion(g.Env.Machine, version, g.named))
+		return exitFailed
 	}
 	now := g.find(name)
 	switch {

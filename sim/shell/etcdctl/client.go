@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -134,6 +135,9 @@ func (c *ctl) configure(cmd *command) (*spec, error) {
 		s.endpoints = append(s.endpoints, strings.TrimSpace(e))
 	}
 	if err := c.readCertificates(s); err != nil {
+		if c.asTyped().LacksCertificates() {
+			c.advice = c.asTyped().Client("etcd's own flags say where its certificates are", nil)
+		}
 		return nil, &exit{exitBadArgs, err}
 	}
 	return s, nil
@@ -208,7 +212,15 @@ func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
 	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
 		KeepAliveTimeout: c.global.keepAliveOut, Credentials: &credentials,
-		Failed: func(a raft.Attempt) { c.logAttempt(s, first, a) }})
+		Failed: func(a raft.Attempt) { c.logAttempt(s, first, a) },
+		StrictURLs: c.hasStrictURLs(), Unreachable: c.connectionFailed})
+}
+
+// hasStrictURLs reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
+// around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
+func (c *ctl) hasStrictURLs() bool {
+	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // all versions are 3.N.P
+	return c.minor > 6 || c.minor == 6 && patch >= 6 || c.minor == 5 && patch >= 24
 }
 
 // connect makes the client of a command from its flags.

@@ -14,6 +14,7 @@ import (
 	"ksim/sim/cluster/packages"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
+	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"
 )
 
@@ -29,6 +30,11 @@ type ctl struct {
 	minor   int    // 6
 	global  globalFlags
 	status  int
+
+	advice         program.Advice // printed when the program ends
+	advised        bool           // the advice has been printed
+	handshakeError error          // of the last connection that a member accepted, but would not serve
+	hangs          bool           // the command waits for a connection without a time limit
 }
 
 // Exit statuses (pkg/cobrautl/error.go).
@@ -77,12 +83,16 @@ func start(call *program.Call, name string, run func(*ctl) int) int {
 	}
 	c.minor, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // all are 3.N.P
 	if name == "etcdutl" && c.minor < 5 {
-		return call.Failf(127, "bash: etcdutl: command not found")
+		call.Failf(0, "bash: etcdutl: command not found")
+		c.adviseAtExit(program.ExitNotFound)
+		return program.ExitNotFound
 	}
 	return call.External(name, func(p *hardware.Process, proc *sim.Proc) int {
 		c.process, c.proc = p, proc
 		proc.Sleep(startup)
-		return run(c)
+		status := run(c)
+		c.adviseAtExit(status)
+		return status
 	})
 }
 
@@ -141,11 +151,11 @@ func (c *ctl) second() int {
 		c.Printf("etcdctl version: %s\nAPI version: 2\n", c.version)
 		return 0
 	}
+	c.advice = c.asTyped().Client(advice.NeedsAPI3, nil)
 	for _, arg := range c.Args[1:] {
 		if !strings.HasPrefix(arg, "-") {
 			if arg == "snapshot" || arg == "endpoint" || arg == "del" || arg == "put" {
-				c.Printf("No help topic for '%s'\n", arg)
-				return exitInvalidInput // urfave/cli v1.18: ShowCommandHelp
+				return c.Failf(exitInvalidInput, "No help topic for '%s'", arg) // urfave/cli v1.18: ShowCommandHelp
 			}
 			break
 		}
@@ -160,10 +170,15 @@ func (c *ctl) execute(root *command) int {
 	root.SetOut(c.Stderr) // that is where cobra writes if nothing is set, but for help
 	root.SetErr(c.Stderr)
 	shorten(root)
-	if err := root.Execute(); err != nil {
-		return exitError
+	cmd, err := root.ExecuteC()
+	if err == nil {
+		return c.status
 	}
-	return c.status
+	if c.minor < 5 { // these releases print the error a second time, after the usage
+		c.end(err)
+	}
+	c.adviseOnUnknownFlag(cmd, err)
+	return exitError
 }
 
 // run makes a command's function of one that returns how the program ends.

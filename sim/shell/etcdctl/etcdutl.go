@@ -166,7 +166,15 @@ func (c *ctl) restoreCommand() *command {
 		if c.Proc.Kernel().Broken("new cluster ID") {
 			r.InitialClusterToken = "etcd-cluster"
 		}
-		return c.restore(args[0], r)
+		err := c.restore(args[0], r)
+		if err == nil || c.minor >= 4 {
+			return err
+		}
+		// Up to v3.3 the exit status tells wrong flags from wrong files.
+		if raft.CheckInitialCluster(r.Name, r.InitialCluster, r.AdvertisePeerURLs) != nil {
+			return &exit{exitBadArgs, err}
+		}
+		return &exit{exitInvalidInput, err}
 	})
 	return cmd
 }

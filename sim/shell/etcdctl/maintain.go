@@ -155,8 +155,10 @@ func (c *ctl) etcd() int {
 			return 0
 		case strings.HasPrefix(first, "-"):
 		case c.minor < 4:
-			return c.Failf(exitError, "error verifying flags, '%s' is not a valid flag. See 'etcd --help'.", first)
+			return c.Failf(exitError, "%s E | etcdmain: error verifying flags, '%s' is not a valid flag. See 'etcd --help'.",
+				c.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05.000000"), first)
 		default:
+			c.log("info", "", "etcdmain/etcd.go:64", "Running: ", "args", c.Args)
 			c.log("warn", "", "etcdmain/etcd.go:66", "failed to verify flags", "error",
 				strconv.Quote(first)+" is not a valid flag")
 			return exitError

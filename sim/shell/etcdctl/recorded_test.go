@@ -140,6 +140,7 @@ var differing = []struct {
 
 // normalise makes what a command printed comparable with what it printed at other members.
 func normalise(command, stdout, stderr, exit string) string {
+	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "") // advice, which real programs lack
 	for _, d := range differing {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}

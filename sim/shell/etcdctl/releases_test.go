@@ -54,7 +54,8 @@ func TestVersionsOfTheAPIAreChosenByAVariable(t *testing.T) {
 		release, command, says string
 		exit                   int
 	}{
-		{"v1.13", "etcdctl snapshot save x.db", "No help topic for 'snapshot'\n", 3},
+		{"v1.13", "etcdctl snapshot save x.db 2>&1 | head -1", "No help topic for 'snapshot'\n", 0},
+		{"v1.13", "etcdctl snapshot save x.db", "", 3},
 		{"v1.13", "ETCDCTL_API=3 etcdctl version", "etcdctl version: 3.2.24\nAPI version: 3.2\n", 0},
 		{"v1.20", "etcdctl version", "etcdctl version: 3.4.13\nAPI version: 3.4\n", 0},
 		{"v1.20", "ETCDCTL_API=2 etcdctl --version", "etcdctl version: 3.4.13\nAPI version: 2\n", 0},
@@ -99,7 +100,7 @@ func TestMembersRunInTheForeground(t *testing.T) {
 	r.release = "v1.13"
 	_, stderr, exit = r.enter("ETCDCTL_API=3 etcd snapshot restore snapshot.db --data-dir /var/lib/etcd-from-backup")
 	require.Equal(t, 1, exit)
-	require.Equal(t, "error verifying flags, 'snapshot' is not a valid flag. See 'etcd --help'.\n", stderr)
+	require.Contains(t, stderr, " E | etcdmain: error verifying flags, 'snapshot' is not a valid flag. See 'etcd --help'.\n")
 }
 
 // Up to v3.3 the client waits for a connection for --dial-timeout alone, and says what kept it from one.

@@ -74,7 +74,16 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 	if cmd.Flags().Changed("command-timeout") {
 		within = c.global.command
 	}
+	c.hangs = within == forever && c.minor >= 4
 	version, err := c.save(s, args[0], within)
+	var unconnected *exit
+	if errors.As(err, &unconnected) && c.minor < 4 {
+		if c.minor < 3 && c.handshakeError != nil && !s.credentials.TLS {
+			// This client counts as connected as soon as the port is open.
+			return exitf(exitInterrupted, "rpc error: code = Unavailable desc = transport is closing")
+		}
+		return unconnected
+	}
 	if err != nil {
 		return &exit{exitInterrupted, err}
 	}

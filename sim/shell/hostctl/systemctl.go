@@ -8,6 +8,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/cluster/systemd"
 	"ksim/sim/shell/admin"
+	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"
 )
 
@@ -106,10 +107,27 @@ func systemctl(c *call) int {
 		return c.Failf(1, "Too few arguments.")
 	}
 	status := 0
+	var first program.Advice
 	for _, r.unit = range units {
 		status = max(status, do(&r))
+		if first.Reason == "" {
+			first = r.advice(verb)
+		}
 	}
+	c.Advise(first)
 	return status
+}
+
+// advice returns what to type instead if the unit does not exist. Scripts use the verbs is-active, is-enabled,
+// is-failed and show to find that out, so these get no advice.
+func (r *request) advice(verb string) program.Advice {
+	if _, err := r.systemd.Status(r.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
+		return program.Advice{}
+	}
+	if r.Env.Machine.Disk().Exists(systemd.UnitDir + "/" + r.unit + ".service") {
+		return program.Advice{}
+	}
+	return advice.MissingUnit(admin.Of(r.Env), r.Env.Machine, verb, r.unit)
 }
 
 // reloadTime is how long systemd takes to read its units again. chosen.

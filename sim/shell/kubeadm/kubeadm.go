@@ -53,6 +53,7 @@ type run struct {
 	words   []string        // arguments that are no flags
 	terms   pki.Terms       // of certificates, as the cluster's configuration has them
 	given   *config.Cluster // by --config of an upgrade, instead of the cluster's configuration
+	advice  program.Advice  // printed after the error
 }
 
 // onNode returns this machine for kubeadm's phases. cluster is nil on a worker.
@@ -102,7 +103,9 @@ func (r *run) main() int {
 		if err == nil {
 			err = do()
 		}
-		return r.report(err)
+		status := r.report(err)
+		r.Advise(r.advice)
+		return status
 	}
 	if len(words) == 0 || words[0] == "--help" || words[0] == "help" {
 		return r.Failf(0, "kubeadm: %s", commandList)
@@ -174,6 +177,10 @@ func (r *run) parse(verb string, args []string) error {
 		return fmt.Errorf("%w (or not modelled by ksim for kubeadm %s)", err, verb)
 	}
 	r.words = f.Args()
+	if f.Changed("kubelet-version") && r.version.Minor >= 20 { // deprecated in v1.18, removed in v1.20
+		r.advice = upgradeNodeAdvice()
+		return errors.New("unknown flag: --kubelet-version")
+	}
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 const (
@@ -36,6 +37,10 @@ func (r *run) upgradeNode() error {
 	case len(r.words) > 0:
 		return fmt.Errorf("unknown command %q for \"kubeadm upgrade node\"", r.words[0])
 	case r.version.Minor < 15:
+		r.advice = program.Advice{
+			Reason:  "before v1.15 a worker is upgraded with a subcommand",
+			Command: "kubeadm upgrade node config --kubelet-version " + r.version.Version(),
+		}
 		return errors.New("invalid subcommand; \"kubeadm upgrade node\" wants config or experimental-control-plane")
 	}
 	if err := r.configureUpgrade("node"); err != nil {
@@ -141,11 +146,23 @@ func (r *run) configured() (*api.Release, error) {
 	return api.ParseRelease(cluster.KubernetesVersion)
 }
 
+// upgradeNodeAdvice is for those who type the form of v1.11 to v1.17 on a later release.
+func upgradeNodeAdvice() program.Advice {
+	return program.Advice{
+		Reason:  "config and --kubelet-version are gone, because kubeadm now reads the version from the cluster",
+		Command: "kubeadm upgrade node",
+	}
+}
+
 // upgradeNodeConfig writes the configuration for a kubelet of another version (cmd/upgrade/node.go, v1.13).
 func (r *run) upgradeNodeConfig() error {
 	if !r.version.UpgradeNodeConfigCommand {
-		return fmt.Errorf("unknown command \"config\" for \"kubeadm upgrade node\"; from v1.15 on it is  kubeadm upgrade " +
-			"node")
+		if r.flags.Changed("kubelet-version") {
+			r.Failf(0, "Flag --kubelet-version has been deprecated, This flag is deprecated and will be removed in a "+
+				"future version.")
+		}
+		r.advice = upgradeNodeAdvice()
+		return errors.New(`unknown command "config" for "kubeadm upgrade node"`)
 	}
 	if r.text("kubelet-version") == "" {
 		return errors.New("the --kubelet-version argument is required")
@@ -161,6 +178,10 @@ func (r *run) upgradeNodeConfig() error {
 	r.Printf("[kubelet] Downloading configuration for the kubelet from the %q ConfigMap in the kube-system "+
 		"namespace\n", name)
 	if _, err := r.get(api.ConfigMaps, metav1.NamespaceSystem, name); err != nil {
+		if api.IsNotFound(err) {
+			r.advice.Reason = fmt.Sprintf("the upgrade of the control plane creates this ConfigMap; first run "+
+				"kubeadm upgrade apply %s on a control plane node", target.Version())
+		}
 		return err
 	}
 	if err := r.writeFile(kubeletConfigFile, kubeletConfig); err != nil {

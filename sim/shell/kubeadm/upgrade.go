@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/shell/advice"
 	"ksim/sim/shell/kubeadm/addons"
 )
 
@@ -276,7 +277,11 @@ func (u *upgrade) enforcePolicy() error {
 	if u.proc.Kernel().Broken("upgrade policy") {
 		return nil
 	}
-	return u.judge(mandatory, skippable)
+	err = u.judge(mandatory, skippable)
+	if err != nil {
+		u.advice = advice.RefusedUpgrade(u.Env.Machine, now, u.version, u.target)
+	}
+	return err
 }
 
 func (u *upgrade) judge(mandatory, skippable []string) error {

@@ -3,6 +3,7 @@ package kubectl
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"ksim/sim/api"
+	"ksim/sim/userland/program"
 )
 
 // Models kubectl drain (pkg/cmd/drain/drain.go, pkg/drain/filters.go, v0.36, and its texts from v1.11 on): cordon all
@@ -28,6 +30,7 @@ type drainer struct {
 	timeout         time.Duration // 0: none
 	skipAfter       time.Duration // 0: never
 	saidOfPods      *string       // evicted or deleted; "" before the first
+	missingFlags    []string      // the flags without which a pod was refused
 }
 
 func runDrain(k *kubectl, args []string) error {
@@ -48,7 +51,30 @@ func runDrain(k *kubectl, args []string) error {
 	if !k.proc.Kernel().Broken("cordon before drain") {
 		k.cordon("cordon", nodes, d.dry)
 	}
-	return d.drain(nodes)
+	err = d.drain(nodes)
+	if len(d.missingFlags) > 0 {
+		k.advice = d.flagAdvice()
+	}
+	return err
+}
+
+// flagAdvice returns the command with the flags that drain has asked for, and says what is lost with them.
+func (d *drainer) flagAdvice() program.Advice {
+	var effects []string
+	for _, flag := range d.missingFlags {
+		switch flag {
+		case "--ignore-daemonsets":
+			effects = append(effects, "leave DaemonSet pods running")
+		case "--force":
+			effects = append(effects, "delete pods that have no controller")
+		default:
+			effects = append(effects, "delete the data in emptyDir volumes")
+		}
+	}
+	return program.Advice{
+		Reason:  "drain needs your consent to " + strings.Join(effects, ", and to "),
+		Command: program.CommandLine(slices.Concat(d.Args, d.missingFlags)),
+	}
 }
 
 // readFlags reads what is to be done with the pods.

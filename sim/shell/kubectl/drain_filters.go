@@ -85,6 +85,10 @@ func (d *drainer) judge(pod *corev1.Pod) judgement {
 			break
 		}
 	}
+	if j.refusal != "" {
+		// kubectl names one missing flag for each pod, but the advice needs all of them.
+		d.unmanaged(pod, &judgement{})
+	}
 	return j
 }
 
@@ -115,7 +119,7 @@ func (d *drainer) ofDaemonSet(pod *corev1.Pod, j *judgement) {
 	case err != nil:
 		j.refuse(err.Error())
 	case !d.is("ignore-daemonsets"):
-		j.refuse(d.old("DaemonSet-managed Pods") + " (use --ignore-daemonsets to ignore)")
+		d.refuseWithout("--ignore-daemonsets", j, d.old("DaemonSet-managed Pods"), "ignore")
 	default:
 		j.leaves = false
 		j.warn(d.old("ignoring DaemonSet-managed Pods"))
@@ -135,9 +139,9 @@ func (d *drainer) withLocalStorage(pod *corev1.Pod, j *judgement) {
 	case d.deleteLocalData:
 		j.warn(d.old("deleting Pods with local storage"))
 	case d.DeleteEmptyDirData:
-		j.refuse("Pods with local storage (use --delete-emptydir-data to override)")
+		d.refuseWithout("--delete-emptydir-data", j, "Pods with local storage", "override")
 	default:
-		j.refuse(d.old("Pods with local storage") + " (use --delete-local-data to override)")
+		d.refuseWithout("--delete-local-data", j, d.old("Pods with local storage"), "override")
 	}
 }
 
@@ -164,7 +168,15 @@ func (d *drainer) unmanaged(pod *corev1.Pod, j *judgement) {
 	default:
 		text = d.old("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 	}
-	j.refuse(text + " (use --force to override)")
+	d.refuseWithout("--force", j, text, "override")
+}
+
+// refuseWithout refuses a pod because a flag is missing, and remembers the flag for the advice.
+func (d *drainer) refuseWithout(flag string, j *judgement, pods, verb string) {
+	j.refuse(pods + " (use " + flag + " to " + verb + ")")
+	if !slices.Contains(d.missingFlags, flag) {
+		d.missingFlags = append(d.missingFlags, flag)
+	}
 }
 
 // old writes a message as kubectl did up to v1.13: capital letters stand elsewhere.

@@ -32,6 +32,7 @@ type kubectl struct {
 	namespace string
 	timeout   time.Duration   // --request-timeout; 0: none
 	refusal   error           // what every request ends with
+	advice    program.Advice  // printed after the error
 	status    int             // exit status when run returns nil
 	program   *api.Release    // which kubectl is; see own
 	served    *api.Release    // which the server is; see release
@@ -109,7 +110,8 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		err = run(k, append(words, k.flags.Args()...))
 	}
 	if err != nil {
-		return k.report(err)
+		k.status = k.report(err)
 	}
+	k.Advise(k.advice)
 	return k.status
 }

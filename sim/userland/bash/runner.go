@@ -339,25 +339,7 @@ func (r *runner) unaliased(words []*syntax.Word, io program.Streams) ([]*syntax.
 
 // trace shows a command before it runs, as set -x has it.
 func (r *runner) trace(args []string, io program.Streams) {
-	fmt.Fprintf(io.Stderr, "+ %s\n", quoted(args))
-}
-
-// plainCharacters mean nothing to a shell, wherever in an argument they stand.
-const plainCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=:,./"
-
-// quoted writes words as they could be typed.
-func quoted(args []string) string {
-	words := make([]string, len(args))
-	for i, arg := range args {
-		words[i] = arg
-		if strings.Trim(arg, plainCharacters) == "" && arg != "" {
-			continue
-		}
-		if word, err := syntax.Quote(arg, syntax.LangBash); err == nil {
-			words[i] = word
-		}
-	}
-	return strings.Join(words, " ")
+	fmt.Fprintf(io.Stderr, "+ %s\n", program.CommandLine(args))
 }
 
 // execute runs a command whose words are expanded.
@@ -443,7 +425,7 @@ func (r *runner) tell(args []string) (cause sim.EventID) {
 		return r.cause
 	}
 	cause = r.Budget.Trace(func() sim.EventID {
-		text := quoted(args)
+		text := program.CommandLine(args)
 		return r.proc.Scope().Emit(sim.Event{Level: sim.Fault, Reason: "Command", Object: "command/" + args[0],
 			Machine: r.Machine.Name, Component: "shell", Message: text, Details: sim.Details{Name: text}})
 	})
@@ -456,9 +438,13 @@ func (r *runner) notFound(args []string, io program.Streams) {
 	switch path := r.Path(name); {
 	case strings.HasPrefix(name, "--"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)
-		fmt.Fprintln(io.Stderr, "(a backslash continues a line only as its last character; no comment may follow it)")
+		io.Advise(program.Advice{Reason: "these flags belong to the line above, but a backslash continues a line only " +
+			"as its last character; type the command again with nothing after each backslash, not even a comment"})
 	case !strings.Contains(name, "/"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)
+		if r.Host != nil {
+			io.Advise(r.Host.CommandNotFound(r.Machine, args))
+		}
 	case r.IsDir(path):
 		r.fail(io, program.ExitNotExecutable, "%s: Is a directory", name)
 	case r.Machine.Disk().Executable(path):

@@ -56,6 +56,8 @@ type Host interface {
 	Examines() bool
 	// Script returns the text that a shell is to run for a file; ok is false if that is what is there.
 	Script(m *hardware.Machine, path string) (script Script, ok bool)
+	// CommandNotFound returns advice on a command that does not exist, if there is any.
+	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
 
 // Complain writes a message of a program and a newline, as the programs of this environment word it.

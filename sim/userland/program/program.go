@@ -127,16 +127,22 @@ func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Pr
 
 // Nearest returns ` (did you mean "x"?)` for the word that shares most with name, "" when none does.
 func Nearest(name string, words []string) string {
+	best := NearestWord(name, words)
+	if best == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (did you mean %q?)", best)
+}
+
+// NearestWord returns the word that shares most with name, or "" if none shares two thirds of its letters.
+func NearestWord(name string, words []string) string {
 	best, score := "", 0
 	for _, w := range words {
 		if s := common(name, w); s > score && 3*s >= 2*max(len(name), len(w)) {
 			best, score = w, s
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return fmt.Sprintf(" (did you mean %q?)", best)
+	return best
 }
 
 // common is the length of the longest common subsequence.

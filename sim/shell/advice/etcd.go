@@ -1,0 +1,278 @@
+package advice
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+	"ksim/sim/userland/program"
+)
+
+// EtcdCall is a call of etcdctl, etcdutl or etcd. Its methods suggest a command line in which all known mistakes are
+// corrected at once, so that one advice is enough.
+type EtcdCall struct {
+	Cluster Cluster
+	Env     *program.Environment
+	Args    []string // Args[0] is the program
+	Minor   int      // of etcd: 6 for v3.6
+}
+
+// certificateFlags pairs each TLS flag of etcdctl with the flag of etcd that names a suitable file. The server
+// certificates of kubeadm and of the installation from binaries are also valid as client certificates.
+func certificateFlags() [][2]string {
+	return [][2]string{{"cacert", "trusted-ca-file"}, {"cert", "cert-file"}, {"key", "key-file"}}
+}
+
+// etcdctl returns how etcdctl must be called to use the v3 API, which is its default from v3.4 on.
+func (e EtcdCall) etcdctl() string {
+	if e.Minor < 4 || e.Minor < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
+		return "ETCDCTL_API=3 etcdctl"
+	}
+	return "etcdctl"
+}
+
+// arguments returns the arguments without a comment that a backslash has turned into arguments: "\ # text".
+func (e EtcdCall) arguments() []string {
+	args := slices.Clone(e.Args[1:])
+	comment := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, " #") })
+	if comment >= 0 {
+		return args[:comment]
+	}
+	return args
+}
+
+// cutFlag removes a flag that takes a value from args, in both forms: --name=value and --name value.
+func cutFlag(args []string, name string) (value string, rest []string) {
+	for i := 0; i < len(args); i++ {
+		if attached, found := strings.CutPrefix(args[i], "--"+name+"="); found {
+			value = attached
+		} else if args[i] == "--"+name && i+1 < len(args) {
+			i++
+			value = args[i]
+		} else {
+			rest = append(rest, args[i])
+		}
+	}
+	return value, rest
+}
+
+// serverFlag returns the value of a flag in the unit or manifest of etcd on a machine, or "".
+func serverFlag(m *hardware.Machine, name string) string {
+	text, err := m.Disk().ReadFile(definitionOf(m, "etcd"))
+	if err != nil {
+		return ""
+	}
+	match := regexp.MustCompile(`\s--` + name + `=(\S+)`).FindSubmatch(text)
+	if match == nil {
+		return ""
+	}
+	return string(match[1])
+}
+
+// LacksCertificates reports whether etcd asks its clients for certificates, and the call does not name three files that
+// exist.
+func (e EtcdCall) LacksCertificates() bool {
+	host := hostOf(e.Cluster, e.Env.Machine, "etcd")
+	if host == nil || serverFlag(host, "trusted-ca-file") == "" {
+		return false
+	}
+	for _, names := range certificateFlags() {
+		file, _ := cutFlag(e.arguments(), names[0])
+		if file == "" {
+			file, _ = e.Env.Getenv(variableOf(names[0]))
+		}
+		if file == "" && names[0] == "cacert" && slices.Contains(e.Args, "--insecure-skip-tls-verify") {
+			continue
+		}
+		if file == "" || !e.Env.Machine.Disk().Exists(e.Env.Path(file)) {
+			return true
+		}
+	}
+	return false
+}
+
+func variableOf(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
+
+// Client advises on an etcdctl command that talks to a member, and that has failed for the given reason. renamed maps
+// mistyped flags to the intended ones.
+func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advice {
+	args := e.arguments()
+	for i, arg := range args {
+		flag, _, _ := strings.Cut(arg, "=")
+		if intended := renamed[flag]; intended != "" {
+			args[i] = intended + strings.TrimPrefix(arg, flag)
+		}
+	}
+	corrected := e
+	corrected.Args = append([]string{e.Args[0]}, args...)
+	lacksCertificates := corrected.LacksCertificates()
+
+	var variables, flags []string
+	// set gives a flag another value. etcdctl refuses a flag whose variable is set, so then the variable is overridden.
+	set := func(name, value string) {
+		if _, isSet := e.Env.Getenv(variableOf(name)); isSet {
+			variables = append(variables, variableOf(name)+"="+value)
+		} else {
+			flags = append(flags, "--"+name+"="+value)
+		}
+	}
+	endpoints, args := cutFlag(args, "endpoints")
+	if endpoints == "" {
+		endpoints, _ = e.Env.Getenv(variableOf("endpoints"))
+	}
+	if endpoints != "" {
+		if lacksCertificates {
+			endpoints = strings.ReplaceAll(endpoints, "http://", "https://")
+		}
+		set("endpoints", regexp.MustCompile(`\[([^:\]]*)\]`).ReplaceAllString(endpoints, "$1"))
+	}
+	host := e.Env.Machine
+	if lacksCertificates {
+		host = hostOf(e.Cluster, e.Env.Machine, "etcd")
+		for _, names := range certificateFlags() {
+			_, args = cutFlag(args, names[0])
+			set(names[0], serverFlag(host, names[1]))
+		}
+	}
+	command := program.CommandLine(variables) + " " + e.etcdctl() + " " + program.CommandLine(append(flags, args...))
+	return program.Advice{Reason: reason, Command: typedOn(host, e.Env.Machine, strings.TrimSpace(command))}
+}
+
+// SnapshotVerb returns "restore" or "status" if the call is one of these two snapshot commands, which work on a file
+// and talk to no member. Otherwise it returns "".
+func (e EtcdCall) SnapshotVerb() string {
+	args := e.arguments()
+	at := slices.Index(args, "snapshot")
+	if at < 0 || at+1 == len(args) || args[at+1] != "restore" && args[at+1] != "status" {
+		return ""
+	}
+	return args[at+1]
+}
+
+// Snapshot advises on a "snapshot restore" or "snapshot status" that has not worked. It returns no advice if the
+// failure has none of the known reasons.
+func (e EtcdCall) Snapshot() program.Advice {
+	verb := e.SnapshotVerb()
+	tool, toolReason := e.snapshotTool(verb)
+	args := e.arguments()
+	at := slices.Index(args, "snapshot")
+	args = slices.Delete(args, at, at+2)
+	for _, name := range []string{"endpoints", "endpoint", "cacert", "cert", "key"} {
+		_, args = cutFlag(args, name)
+	}
+	var membershipReason, commentReason string
+	if verb == "restore" {
+		args, membershipReason = e.correctMembership(args)
+	}
+	if len(e.arguments()) < len(e.Args)-1 {
+		commentReason = "a comment cannot follow a backslash"
+	}
+	file, args := cutOperand(args)
+	if file == "" {
+		return program.Advice{Reason: toolReason}
+	}
+	file, fileReason := e.correctFile(file)
+
+	reasons := slices.DeleteFunc([]string{toolReason, commentReason, membershipReason, fileReason},
+		func(reason string) bool { return reason == "" })
+	if len(reasons) == 0 {
+		return program.Advice{}
+	}
+	return program.Advice{
+		Reason:  strings.Join(reasons, ", and "),
+		Command: tool + " " + program.CommandLine(append([]string{"snapshot", verb, file}, args...)),
+	}
+}
+
+// snapshotTool returns the program that has a snapshot command in this release, and why the called one is wrong, if it
+// is.
+func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
+	tool = "etcdutl"
+	if e.Minor < 5 {
+		tool = e.etcdctl()
+	}
+	api, _ := e.Env.Getenv("ETCDCTL_API")
+	switch called := path.Base(e.Args[0]); {
+	case called == "etcd":
+		reason = "etcd is the server, which has no snapshot command"
+	case called == "etcdutl" && e.Minor < 5:
+		reason = "etcdutl came with etcd v3.5"
+	case called == "etcdctl" && e.Minor >= 6:
+		reason = fmt.Sprintf("since etcd v3.6 only etcdutl has snapshot %s", verb)
+	case called == "etcdctl" && (api == "2" || api == "" && e.Minor < 4):
+		reason = NeedsAPI3
+	}
+	return tool, reason
+}
+
+// NeedsAPI3 is the reason why an old etcdctl does not know the commands that Kubernetes administrators use.
+const NeedsAPI3 = "this etcdctl uses the v2 API unless ETCDCTL_API=3 is set"
+
+// cutOperand removes the first argument that is neither a flag nor a flag's value.
+func cutOperand(args []string) (operand string, rest []string) {
+	switches := []string{"--skip-hash-check", "--mark-compacted", "--debug"}
+	for i := 0; i < len(args); i++ {
+		if !strings.HasPrefix(args[i], "-") {
+			return args[i], slices.Concat(args[:i], args[i+1:])
+		}
+		if !strings.Contains(args[i], "=") && !slices.Contains(switches, args[i]) {
+			i++
+		}
+	}
+	return "", args
+}
+
+// correctFile returns the file that was probably meant, and a reason if the named one does not exist.
+func (e EtcdCall) correctFile(file string) (intended, reason string) {
+	disk := e.Env.Machine.Disk()
+	if disk.Exists(e.Env.Path(file)) {
+		return file, ""
+	}
+	dir := path.Dir(e.Env.Path(file))
+	snapshots := slices.DeleteFunc(disk.Entries(dir), func(name string) bool {
+		content, _ := disk.Read(path.Join(dir, name)) // a directory has no content
+		_, isSnapshot := content.(*raft.Database)
+		return !isSnapshot
+	})
+	nearest := program.NearestWord(path.Base(file), snapshots)
+	if nearest == "" {
+		return file, fmt.Sprintf("you must first save or copy a snapshot to %s on %s", file, e.Env.Machine.Name)
+	}
+	return path.Join(path.Dir(file), nearest), fmt.Sprintf("the saved file is called %q", nearest)
+}
+
+// correctMembership replaces the flags that describe the restored cluster by those of the cluster at hand, unless they
+// are consistent. It returns a reason if it has replaced any. Without such flags a restore makes a cluster of one
+// member, which is right only if the cluster had one.
+func (e EtcdCall) correctMembership(args []string) (corrected []string, reason string) {
+	name, rest := cutFlag(args, "name")
+	initialCluster, rest := cutFlag(rest, "initial-cluster")
+	peerURLs, rest := cutFlag(rest, "initial-advertise-peer-urls")
+
+	var members []string
+	for _, m := range e.Cluster.Spec().Machines() {
+		if m.Member {
+			members = append(members, m.Name+"="+phases.PeerURL(m.Name))
+		}
+	}
+	here := e.Env.Machine.Name
+	if !slices.Contains(members, here+"="+phases.PeerURL(here)) {
+		return args, ""
+	}
+	if name != "" || initialCluster != "" || peerURLs != "" {
+		if raft.CheckInitialCluster(name, initialCluster, strings.Split(peerURLs, ",")) == nil {
+			return args, ""
+		}
+		reason = "--initial-cluster takes one NAME=URL for each member, one of which must match --name and " +
+			"--initial-advertise-peer-urls"
+	} else if len(members) == 1 {
+		return args, ""
+	}
+	return append(rest, "--name="+here, "--initial-cluster="+strings.Join(members, ","),
+		"--initial-advertise-peer-urls="+phases.PeerURL(here)), reason
+}

@@ -1,0 +1,157 @@
+package advice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/packages"
+	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
+)
+
+// MissingVersion advises on a version that apt did not find for the first of the named packages. The suggested command
+// installs all of them.
+func MissingVersion(m *hardware.Machine, version string, names []string) program.Advice {
+	list := program.Advice{
+		Reason:  fmt.Sprintf("the repository in %s has no version %s", packages.SourceFile, version),
+		Command: "apt-cache madison " + names[0],
+	}
+	number, _, _ := strings.Cut(version, "-")
+	wanted, err := api.ParseRelease(strings.TrimRight(number, ".*"))
+	if err != nil {
+		return list
+	}
+	installed := packages.Release(m, names[0])
+	if _, offered := offeredVersion(packages.Available(m), wanted); offered {
+		return program.Advice{
+			Reason:  "apt needs the package's exact version, including the revision after the dash",
+			Command: installCommand(m, wanted, names),
+		}
+	}
+	if installed != nil && wanted.Minor < installed.Minor-1 {
+		list.Reason = fmt.Sprintf("%s is much older than the installed %s, and is not in this machine's repository",
+			wanted.Version(), installed.Version())
+		return list
+	}
+	if command := installCommand(m, wanted, names); command != "" {
+		return program.Advice{
+			Reason:  fmt.Sprintf("each minor release has its own repository, and apt has not read that of v1.%d", wanted.Minor),
+			Command: command,
+		}
+	}
+	return list
+}
+
+// offeredVersion returns the package version of a release in the first repository that has it.
+func offeredVersion(repositories []packages.Repository, release *api.Release) (version string, found bool) {
+	for _, repository := range repositories {
+		if version, found := repository.Find(strings.TrimPrefix(release.Version(), "v") + "-*"); found {
+			return version, true
+		}
+	}
+	return "", false
+}
+
+// installCommand returns the command that installs a release of packages on a machine, after it has switched the
+// repository if necessary. It returns "" if that takes more than changing the release in the repository's URL.
+func installCommand(m *hardware.Machine, release *api.Release, names []string) string {
+	prefix := ""
+	version, found := offeredVersion(packages.Available(m), release)
+	if !found {
+		repository := packages.Repository(release.Minor)
+		prefix = switchRepository(m, repository)
+		version, found = offeredVersion([]packages.Repository{repository}, release)
+		if prefix == "" || !found {
+			return ""
+		}
+	}
+	var held, downgrade bool
+	for _, p := range packages.Installed(m) {
+		if slices.Contains(names, p.Name) {
+			held = held || p.Held
+			downgrade = downgrade || isNewer(packages.Release(m, p.Name), release)
+		}
+	}
+	command := prefix + "apt-get install -y"
+	if held {
+		command += " --allow-change-held-packages"
+	}
+	if downgrade {
+		command += " --allow-downgrades"
+	}
+	for _, name := range names {
+		command += " " + name + "=" + version
+	}
+	return command
+}
+
+// switchRepository returns the commands, each followed by "&&", that make apt read a repository of pkgs.k8s.io. It
+// returns "" if the machine uses none of them yet.
+func switchRepository(m *hardware.Machine, to packages.Repository) string {
+	const update = "apt-get update && "
+	if !to.Exists() {
+		return ""
+	}
+	sources := packages.Sources(m)
+	if slices.ContainsFunc(sources, func(s packages.Source) bool { return s.Repository == to }) {
+		return update
+	}
+	text, _ := m.Disk().ReadFile(packages.SourceFile) // a missing file names no repository
+	for _, s := range sources {
+		if s.Repository != packages.Legacy && strings.Contains(string(text), s.Address) {
+			return fmt.Sprintf("sed -i s/v1.%d/v1.%d/ %s && %s", s.Repository, to, packages.SourceFile, update)
+		}
+	}
+	return ""
+}
+
+// isNewer reports whether a is a later release than b. An unknown release, nil, is not.
+func isNewer(a, b *api.Release) bool {
+	return a != nil && (a.Minor > b.Minor || a.Minor == b.Minor && a.Patch > b.Patch)
+}
+
+// UpgradedTooMuch advises on "apt-get upgrade PACKAGE=VERSION" when it has taken other packages to a later minor
+// release than the requested one. before has those packages with their previous versions.
+func UpgradedTooMuch(before []packages.Package) program.Advice {
+	var names, versions []string
+	for _, p := range before {
+		names = append(names, p.Name)
+		versions = append(versions, p.Name+"="+p.Version)
+	}
+	return program.Advice{
+		Reason: fmt.Sprintf("unlike apt-get install, apt-get upgrade also took %s to the newest release, "+
+			"which you should undo", strings.Join(names, " and ")),
+		Command: "apt-get install -y --allow-downgrades " + strings.Join(versions, " "),
+	}
+}
+
+// RefusedUpgrade advises on "kubeadm upgrade apply TARGET" when the version policy has refused the target.
+func RefusedUpgrade(m *hardware.Machine, cluster, kubeadm, target *api.Release) program.Advice {
+	const apply = "kubeadm upgrade apply "
+	if !isNewer(target, cluster) {
+		a := program.Advice{Reason: "the cluster already runs " + cluster.Version(), Command: "kubeadm upgrade plan"}
+		if isNewer(kubeadm, cluster) {
+			a.Command = apply + kubeadm.Version()
+		}
+		return a
+	}
+	next := target
+	reason := "kubeadm upgrades a cluster only to its own release"
+	if target.Minor > cluster.Minor+1 {
+		next = api.ReleaseOf(cluster.Minor + 1)
+		reason = "an upgrade cannot skip a minor release"
+	}
+	if kubeadm.Minor == next.Minor && !isNewer(next, kubeadm) {
+		if next == target {
+			return program.Advice{} // the versions fit, so the refusal has another reason
+		}
+		return program.Advice{Reason: reason, Command: apply + kubeadm.Version()}
+	}
+	install := installCommand(m, next, []string{"kubeadm"})
+	if install == "" {
+		return program.Advice{Reason: reason + ", so first install kubeadm " + next.Version()}
+	}
+	return program.Advice{Reason: reason, Command: install + " && " + apply + next.Version()}
+}

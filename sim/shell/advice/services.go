@@ -1,0 +1,165 @@
+package advice
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/cluster/systemd"
+	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
+)
+
+// Cluster is what advice needs to know about the other machines.
+type Cluster interface {
+	Spec() *spec.Cluster
+	// Machine returns nil for a name that does not exist.
+	Machine(name string) *hardware.Machine
+}
+
+// controlPlaneComponents run as static pods in a kubeadm cluster, and as systemd units in one installed from binaries.
+func controlPlaneComponents() []string {
+	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+}
+
+// parkingDir is where the advice moves a manifest in order to stop its static pod.
+const parkingDir = "/etc/kubernetes"
+
+func unitFile(name string) string { return path.Join(systemd.UnitDir, name+".service") }
+
+func manifestFile(name string) string { return path.Join(phases.ManifestDir, name+".yaml") }
+
+// definitionOf returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
+// also finds a manifest that has been moved to one of the usual places to stop the pod.
+func definitionOf(m *hardware.Machine, component string) string {
+	candidates := []string{unitFile(component), manifestFile(component)}
+	for _, dir := range []string{parkingDir, program.Home, "/tmp"} {
+		candidates = append(candidates, path.Join(dir, component+".yaml"))
+	}
+	for _, file := range candidates {
+		if m.Disk().Exists(file) {
+			return file
+		}
+	}
+	return ""
+}
+
+// hostOf returns the machine here if the component is installed on it, else the first running machine that has it, else
+// nil.
+func hostOf(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
+	if definitionOf(here, component) != "" {
+		return here
+	}
+	for _, described := range cluster.Spec().Machines() {
+		m := cluster.Machine(described.Name)
+		if m != nil && m.Up() && definitionOf(m, component) != "" {
+			return m
+		}
+	}
+	return nil
+}
+
+// typedOn returns a command that runs the given one on host, when it is typed on the machine here.
+func typedOn(host, here *hardware.Machine, command string) string {
+	if host == here {
+		return command
+	}
+	return program.CommandLine([]string{"ssh", host.Name, command})
+}
+
+// MissingUnit advises on "systemctl VERB UNIT" for a unit that the machine does not have: the name may be mistyped, or
+// be that of a static pod, or of a component on another machine.
+func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) program.Advice {
+	name := intendedUnit(here, unit)
+	if name == "" {
+		return program.Advice{}
+	}
+	host := hostOf(cluster, here, name)
+	if host == nil {
+		return program.Advice{}
+	}
+	a := program.Advice{
+		Reason:  fmt.Sprintf("the unit on %s is called %s", host.Name, name),
+		Command: fmt.Sprintf("systemctl %s %s", verb, name),
+	}
+	if name == unit {
+		a.Reason = fmt.Sprintf("%s is a unit of %s, not of %s", name, host.Name, here.Name)
+	}
+	if file := definitionOf(host, name); file != unitFile(name) {
+		a.Reason = fmt.Sprintf("%s is a static pod on %s, not a systemd unit, and runs while its manifest is in %s",
+			name, host.Name, path.Dir(manifestFile(name)))
+		a.Command = staticPodCommand(verb, name, file)
+	}
+	a.Command = typedOn(host, here, a.Command)
+	return a
+}
+
+// intendedUnit returns the control plane component or local unit that a name most likely means, or "".
+func intendedUnit(m *hardware.Machine, typed string) string {
+	names := controlPlaneComponents()
+	for _, file := range m.Disk().Entries(systemd.UnitDir) {
+		if name, isService := strings.CutSuffix(file, ".service"); isService {
+			names = append(names, name)
+		}
+	}
+	switch {
+	case slices.Contains(names, typed):
+		return typed
+	case slices.Contains(names, "kube-"+typed):
+		return "kube-" + typed
+	}
+	return program.NearestWord(typed, names)
+}
+
+// staticPodCommand returns what does for a static pod what a verb of systemctl does for a unit.
+func staticPodCommand(verb, name, manifest string) string {
+	parked := manifest != manifestFile(name)
+	switch verb {
+	case "stop", "disable":
+		if !parked {
+			return fmt.Sprintf("mv %s %s/", manifest, parkingDir)
+		}
+	case "start", "enable":
+		if parked {
+			return fmt.Sprintf("mv %s %s", manifest, manifestFile(name))
+		}
+	case "restart", "try-restart", "reload", "reload-or-restart":
+		if parked {
+			return fmt.Sprintf("mv %s %s", manifest, manifestFile(name))
+		}
+		// The kubelet starts the container again. It may not be running right now, as after a change of the manifest.
+		return fmt.Sprintf("crictl ps -q --name %s | xargs -r crictl stop", name)
+	case "cat":
+		return "cat " + manifest
+	}
+	return "crictl ps -a --name " + name
+}
+
+// CommandNotFound advises on a command that does not exist because it is the name of a unit, as in
+// "etcd.service --data-dir".
+func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) program.Advice {
+	unit, isUnit := strings.CutSuffix(args[0], ".service")
+	if !isUnit {
+		return program.Advice{}
+	}
+	name := intendedUnit(here, unit)
+	if name == "" {
+		return program.Advice{}
+	}
+	host := hostOf(cluster, here, name)
+	if host == nil {
+		return program.Advice{}
+	}
+	file := definitionOf(host, name)
+	command := "cat " + file
+	if len(args) > 1 {
+		command = program.CommandLine([]string{"grep", "-e", args[1], file})
+	}
+	return program.Advice{
+		Reason:  fmt.Sprintf("%s is not a command; the flags of %s are in a file on %s", args[0], name, host.Name),
+		Command: typedOn(host, here, command),
+	}
+}

@@ -1,0 +1,76 @@
+package etcdctl
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+	"ksim/sim/shell/admin"
+	"ksim/sim/shell/advice"
+	"ksim/sim/userland/program"
+)
+
+// asTyped describes this call for package advice.
+func (c *ctl) asTyped() advice.EtcdCall {
+	return advice.EtcdCall{Cluster: admin.Of(c.Env), Env: c.Env, Args: c.Args, Minor: c.minor}
+}
+
+// printAdvice prints the advice, at most once in a call.
+func (c *ctl) printAdvice() {
+	if !c.advised && c.advice.Reason != "" {
+		c.advised = true
+		c.Advise(c.advice)
+	}
+}
+
+// adviseAtExit prints the advice if the command has not done its work.
+func (c *ctl) adviseAtExit(status int) {
+	call := c.asTyped()
+	failed := status != 0
+	switch {
+	case call.SnapshotVerb() != "":
+		// From v3.6 on, etcdctl answers these commands with its help and exit status 0.
+		failed = failed || c.Args[0] == "etcdctl" && c.minor >= 6
+		c.advice = call.Snapshot()
+	case c.Args[0] == "etcd" && len(c.Args) > 1 && c.Args[1] == "snapshot":
+		c.advice = call.Client("etcd is the server, and its client is etcdctl", nil)
+	}
+	if failed {
+		c.printAdvice()
+	}
+}
+
+// adviseOnUnknownFlag suggests the flag that was probably meant, such as --endpoints for --endpoint.
+func (c *ctl) adviseOnUnknownFlag(cmd *command, err error) {
+	typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
+	if !unknown || c.Args[0] != "etcdctl" {
+		return
+	}
+	var known []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
+	if intended := program.NearestWord(typed, known); intended != "" {
+		reason := fmt.Sprintf("the flag is called %s", intended)
+		c.advice = c.asTyped().Client(reason, map[string]string{typed: intended})
+	}
+}
+
+// connectionFailed is called after each failed attempt to connect, and looks for a reason in the command line.
+func (c *ctl) connectionFailed(endpoint string, err error) {
+	call := c.asTyped()
+	switch {
+	case c.hasStrictURLs() && raft.HasBracketedIPv4(endpoint):
+		c.advice = call.Client("this etcdctl accepts brackets only around IPv6 addresses", nil)
+	case call.LacksCertificates():
+		c.advice = call.Client("etcd serves only clients that have its certificates", nil)
+	}
+	if !hardware.IsConnectionError(err) {
+		c.handshakeError = err
+	}
+	if c.hangs && c.advice.Reason != "" {
+		c.advice.Reason += ", so this command waits until you press Ctrl-C"
+		c.printAdvice()
+	}
+}
