@@ -43,8 +43,8 @@ func documentsOf() (all []*document) {
 			d.first = opens(part[3], part[4])
 		}
 	}
-	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "decisions.md",
-		"experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
+	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md",
+		"decisions.md", "experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
 		add(file, "docs/")
 	}
 	return all
