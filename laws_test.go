@@ -29,7 +29,6 @@ var exceptions = []exception{
 	{"sim/kernel.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
 	{"sim/proc.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
 	{"sim/thorough/thorough.go", "virtual-time", "os", 0, "tests alone use it: how much they play"},
-	{"sim/shell/kubectl/verbose.go", "virtual-time", "net/http", 0, "the names of methods and statuses, no requests"},
 	{"sim/outside/kubeapi/streams/forward.go", "virtual-time", "net/http", 0, "it reads and writes messages in memory"},
 	{"sim/userland/coreutils/endless.go", "no-concurrency", "a channel", 0, "an interface of awk and jq; nothing is sent"},
 	{"sim/controlplane/apiserver/patch.go", "no-mutable-state", "AccumulatedCopySizeLimit", 0,
@@ -39,7 +38,6 @@ var exceptions = []exception{
 	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys as strings, values by their first byte; they never change"},
 	{kubeletTypes, "line-length", "", 0, "it is generated, and gofmt aligns its fields"},
 	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
-	{"sim/shell/kubectl/completion.go", "imports", "cobra", 0, "the scripts that kubectl prints are cobra's"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"cmd/ksim/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
 }
