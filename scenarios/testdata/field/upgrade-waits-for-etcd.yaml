@@ -12,7 +12,7 @@ files:
       export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://cp-1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
       export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 steps:
-  - {name: kubeadm of the next release, at: 20s, on: cp-1, run: "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-*"}
+  - {name: kubeadm of the next release, at: 20s, on: cp-1, run: "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}"}
   - name: the upgrade
     at: 1m
     run: |

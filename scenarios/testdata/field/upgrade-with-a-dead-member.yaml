@@ -12,7 +12,7 @@ steps:
     run: |
       ssh cp-3 mv /etc/kubernetes/manifests/etcd.yaml /root/
       sleep 60
-      ssh cp-1 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-*"
+      ssh cp-1 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}"
   - name: the upgrade is refused
     at: 2m
     run: |

@@ -13,7 +13,7 @@ steps:
     after: 30s
     on: cp-1
     run: |
-      apt-get install -y kubeadm=1.13.0-* > /dev/null
+      apt-get upgrade -y kubeadm=1.13.0 > /dev/null
       kubeadm upgrade apply -y v1.13.0
     output: 'essential addon: CoreDNS\n.*essential addon: kube-proxy(.|\n)*SUCCESS!'
   - name: a worker cannot be drained just so

@@ -12,12 +12,12 @@ steps:
     on: cp-1
     run: |
       $ sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null
-      $ apt-get install -y kubeadm=${to}-*
+      $ apt-get upgrade -y kubeadm=${to}
       $ kubeadm upgrade apply v${to}
 
       # if the master node also runs containers, and hence a kubelet process, upgrade the kubelet on the master as follows:
 
-      $ apt-get install -y kubelet=${to}-*
+      $ apt-get upgrade -y kubelet=${to}
       $ systemctl restart kubelet
     output: 'SUCCESS! .*cluster was upgraded to "v${to}"'
   - name: the master says what its kubelet is
@@ -26,7 +26,7 @@ steps:
     output: 'cp-1 +Ready +\S+ +\S+ +v${to}\nworker-1 +Ready +<none> +\S+ +${from}\.0'
   - name: one minor at a time
     on: cp-1
-    run: sed -i s/v1.../v$(echo ${apart} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y --allow-downgrades kubeadm=${apart}-* > /dev/null; kubeadm upgrade apply v${apart}
+    run: sed -i s/v1.../v$(echo ${apart} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y --allow-downgrades kubeadm=${apart} > /dev/null; kubeadm upgrade apply v${apart}
     exit: 1
     output: 'only supports deploying clusters with the control plane version >= 1.14.0|kubeadm can downgrade only 1 minor version'
 expect:

@@ -9,7 +9,7 @@ manifests:
 steps:
   - name: the master comes first
     on: cp-1
-    run: sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-* > /dev/null && kubeadm upgrade apply -y v${to}
+    run: sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to} > /dev/null && kubeadm upgrade apply -y v${to}
     output: 'SUCCESS!'
   - name: its kubelet is still the old one
     run: kubectl get nodes cp-1
@@ -21,7 +21,7 @@ steps:
   - name: and upgraded
     run: |
       for node in worker-1 worker-2; do
-        ssh $node "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-* kubelet=${to}-* && ${upgrade} && systemctl restart kubelet"
+        ssh $node "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to} kubelet=${to} && ${upgrade} && systemctl restart kubelet"
       done
       sleep 15; kubectl uncordon worker-1 worker-2
     output: 'node/worker-2 uncordoned'

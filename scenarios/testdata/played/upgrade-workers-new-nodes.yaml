@@ -10,12 +10,12 @@ steps:
   - name: the master comes first, and worker-3 is a machine that is no node yet
     run: |
       ssh worker-3 kubeadm reset -f && kubectl delete node worker-3
-      ssh cp-1 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-* && kubeadm upgrade apply -y v${to}"
+      ssh cp-1 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to} && kubeadm upgrade apply -y v${to}"
     output: 'SUCCESS!'
   - name: the new machine joins with the new release
     after: 20s
     run: |
-      ssh worker-3 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-* kubelet=${to}-*"
+      ssh worker-3 "sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to} kubelet=${to}"
       ssh worker-3 $(ssh cp-1 kubeadm token create --print-join-command)
       sleep 15; kubectl get nodes worker-3
     output: 'worker-3 +Ready +<none> +\S+ +v${to}'

@@ -9,7 +9,7 @@ manifests:
 steps:
   - name: the master comes first
     on: cp-1
-    run: sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-* > /dev/null && kubeadm upgrade apply -y v${to}
+    run: sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get upgrade -y kubeadm=${to} > /dev/null && kubeadm upgrade apply -y v${to}
     output: 'SUCCESS!'
   - name: each worker is drained, upgraded and taken back
     after: 30s
@@ -18,8 +18,8 @@ steps:
         # drain the worker node
         kubectl drain $node || exit
         ssh $node "
-          sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get install -y kubeadm=${to}-*
-          apt-get install -y kubelet=${to}-*
+          sed -i s/v1.../v$(echo ${to} | cut -c1-4)/ /etc/apt/sources.list.d/kubernetes.list; apt-get update > /dev/null; apt-get upgrade -y kubeadm=${to}
+          apt-get upgrade -y kubelet=${to}
           ${upgrade}
           systemctl restart kubelet"
         sleep 15

@@ -44,6 +44,16 @@ func MissingVersion(m *hardware.Machine, version string, names []string) program
 	return list
 }
 
+// VersionCompleted says that ksim has added the revision to versions that a real apt would not find. requests are the
+// completed ones; upgrade is true for apt-get upgrade.
+func VersionCompleted(requests []string, upgrade bool) program.Advice {
+	reason := "a real apt would refuse this, because it needs the revision after the dash"
+	if upgrade {
+		reason += ", and with it, upgrade would take all other packages to their newest release"
+	}
+	return program.Advice{Reason: reason, Command: "apt-get install -y " + program.CommandLine(requests)}
+}
+
 // offeredVersion returns the package version of a release in the first repository that has it.
 func offeredVersion(repositories []packages.Repository, release *api.Release) (version string, found bool) {
 	for _, repository := range repositories {

@@ -96,7 +96,15 @@ func (g *change) run(requests []string) int {
 			g.named = append(g.named, name)
 		}
 	}
-	others := g.otherUpgrades()
+	// A real apt finds no version without its revision. Course notes and scenario files write them so, and mean only
+	// the named packages, so ksim does that and says what a real machine needs.
+	requests, completed := g.completeVersions(requests)
+	var others []packages.Package
+	if completed {
+		defer g.Advise(advice.VersionCompleted(requests, g.upgrade))
+	} else {
+		others = g.otherUpgrades()
+	}
 	for _, p := range others {
 		requests = append(requests, p.Name)
 	}
@@ -130,6 +138,21 @@ func (g *change) run(requests []string) int {
 		g.Advise(advice.UpgradedTooMuch(others))
 	}
 	return status
+}
+
+// completeVersions adds the revision to each request such as kubeadm=1.13.0, if the repository has that release. It
+// reports whether there was one.
+func (g *change) completeVersions(requests []string) (result []string, completed bool) {
+	for _, request := range requests {
+		name, version, _ := strings.Cut(request, "=")
+		if slices.Contains(packages.Names(), name) && version != "" && !strings.ContainsAny(version, "-*") {
+			if full := find(g.Env.Machine, name, version+"-*"); full != "" {
+				request, completed = name+"="+full, true
+			}
+		}
+		result = append(result, request)
+	}
+	return result, completed
 }
 
 // otherUpgrades returns the installed packages that change although they are not named: apt-get upgrade takes every
