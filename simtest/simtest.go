@@ -56,7 +56,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
 	if err := cli.Checked(func() {
-		driver := &cli.Driver{Request: cli.Request{Set: o.Set}}
+		driver := &cli.Driver{Request: cli.Request{Set: o.Set, Expect: true}}
 		in := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
 		in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
 		c.session = driver.Open(in)
