@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/scenarios"
+	"ksim/internal/scenario"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of the documents anew")
@@ -63,7 +63,7 @@ func TestGuideShowsSoundExamples(t *testing.T) {
 		if !strings.Contains(text, "cluster:") {
 			text += "cluster: {workers: 4}\n"
 		}
-		_, err := scenarios.Parse(scenarios.Source{Name: "example.yaml", Data: []byte(text)})
+		_, err := scenario.Parse(scenario.Source{Name: "example.yaml", Data: []byte(text)})
 		assert.NoError(t, err, text)
 	}
 }
@@ -212,10 +212,10 @@ func fidelityTable(all []component) string {
 // names a claim that does not exist.
 func TestClaimsNameTheirScenarios(t *testing.T) {
 	shown := map[string][]string{}
-	for _, name := range scenarios.Builtins() {
-		from, err := scenarios.Builtin(name)
+	for _, name := range scenario.Builtins() {
+		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
-		scenario, err := scenarios.Parse(from)
+		scenario, err := scenario.Parse(from)
 		require.NoError(t, err)
 		for _, claim := range scenario.Claims {
 			shown[claim] = append(shown[claim], name)
@@ -254,7 +254,7 @@ var opens = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
 
 // TestTheCourseFollowsTheGuide: ksim learn has the chapters of the guide, and the scenarios and drills that each names.
 func TestTheCourseFollowsTheGuide(t *testing.T) {
-	course := scenarios.Course()
+	course := scenario.Course()
 	pages, err := filepath.Glob("guide/[0-9]*.md")
 	require.NoError(t, err)
 	require.Greater(t, len(course), len(pages), "and the scenarios that the guide does not name")
@@ -262,7 +262,7 @@ func TestTheCourseFollowsTheGuide(t *testing.T) {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		title, _, _ := strings.Cut(string(text), "\n")
-		named := scenarios.Chapter{Title: strings.TrimPrefix(title, fmt.Sprintf("# %d ", i+1))}
+		named := scenario.Chapter{Title: strings.TrimPrefix(title, fmt.Sprintf("# %d ", i+1))}
 		for _, found := range opens.FindAllStringSubmatch(string(text), -1) {
 			list := &named.Lessons
 			if found[1] == "drill" {

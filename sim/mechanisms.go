@@ -5,5 +5,5 @@ package sim
 func (k *Kernel) Break(mechanism string) { k.broken = mechanism }
 
 // Broken reports whether a test has switched a mechanism off. Nothing else ever does. Each name that is passed here
-// needs an entry in scenarios/mechanisms_test.go.
+// needs an entry in test/scenarios/mechanisms_test.go.
 func (k *Kernel) Broken(mechanism string) bool { return k.broken == mechanism }

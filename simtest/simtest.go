@@ -18,10 +18,10 @@ import (
 	"strings"
 	"testing"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/serve"
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
+	"ksim/internal/live/serve"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
 	"ksim/sim/shell"
 )
 
@@ -99,7 +99,7 @@ func (c *Cluster) end(save string) {
 		}
 	}
 	for _, e := range c.session.Conclude().Expectations {
-		if e.Verdict == scenarios.Fail {
+		if e.Verdict == runner.Fail {
 			c.t.Errorf("the scenario expects %q: %s", e.Name, e.Evidence())
 		}
 	}

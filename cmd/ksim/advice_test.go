@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/session"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // The advice is what somebody who knows Kubernetes would type, and all is well after it.

@@ -14,13 +14,14 @@ import (
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/serve"
-	"ksim/cmd/ksim/session"
-	"ksim/cmd/ksim/story"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
+	"ksim/internal/live/serve"
+	"ksim/internal/live/session"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
 	"ksim/sim/shell"
 )
 
@@ -133,7 +134,7 @@ type transcript struct {
 // announce shows the steps that have begun since the last call.
 func (t *transcript) announce() {
 	for _, step := range t.session.Begun(t.told) {
-		t.streams.Note("%s $ %s", scenarios.Clock(step.T), story.FirstLine(step.Command))
+		t.streams.Note("%s $ %s", scenario.Clock(step.T), story.FirstLine(step.Command))
 		t.told++
 	}
 }
@@ -222,7 +223,7 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	}
 	cli.Must(err)
 	if left := f.Coming(); len(left) > 0 {
-		s.Note("warning: the command ended at %s, before the step %q began", scenarios.Clock(f.Now()), left[0].Name)
+		s.Note("warning: the command ended at %s, before the step %q began", scenario.Clock(f.Now()), left[0].Name)
 	}
 	if !f.Scenario.Judged() {
 		s.Note("note: the scenario's expectations are for its own settings; --expect judges them all the same")
@@ -231,7 +232,7 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	for _, e := range result.Expectations {
 		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
-	cli.Verdict(result.Verdict != scenarios.Fail)
+	cli.Verdict(result.Verdict != runner.Fail)
 }
 
 // statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's

@@ -16,8 +16,8 @@ import (
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/scenarios"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/cli"
 )
 
 // commandLine finds what documents tell people to type.
@@ -62,11 +62,11 @@ func assertScenarioExists(t *testing.T, command, name, document string) {
 	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") { // with a dot: the reader's own file
 		return
 	}
-	from, err := scenarios.Builtin(name)
+	from, err := scenario.Builtin(name)
 	if !assert.NoError(t, err, "%s: ksim %s %s", document, command, name) {
 		return
 	}
-	scenario, err := scenarios.Parse(from)
+	scenario, err := scenario.Parse(from)
 	require.NoError(t, err)
 	assert.True(t, command != "drill" || scenario.Task != "", "%s: %s is not a drill", document, name)
 }

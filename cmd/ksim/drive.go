@@ -11,14 +11,14 @@ import (
 	"github.com/gdamore/tcell/v2"
 	"k8s.io/utils/ptr"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/files"
-	"ksim/cmd/ksim/prompt"
-	"ksim/cmd/ksim/session"
-	"ksim/cmd/ksim/story"
-	"ksim/scenarios/drill"
-	"ksim/scenarios/source"
+	"ksim/internal/host/files"
+	"ksim/internal/live/session"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
+	"ksim/internal/ui/prompt"
 )
 
 // The commands in this file have somebody drive a session: at a prompt (shell, drill) or on the screen (play).

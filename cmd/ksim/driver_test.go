@@ -6,8 +6,8 @@ import (
 
 	"github.com/gdamore/tcell/v2"
 
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/session"
+	"ksim/internal/live/session"
+	"ksim/internal/ui/cockpit"
 )
 
 // driver is somebody at the cockpit who waits for what a key has begun.

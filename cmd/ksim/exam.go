@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/files"
-	"ksim/cmd/ksim/session"
-	"ksim/cmd/ksim/story/layout"
-	"ksim/cmd/ksim/story/printable"
-	"ksim/scenarios/drill"
+	"ksim/internal/host/files"
+	"ksim/internal/live/session"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
 )
 
 // sitting is an exam that somebody takes, drill by drill.

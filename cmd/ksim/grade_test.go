@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // switchedOn is a drill in which a machine is to be switched on.

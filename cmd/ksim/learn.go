@@ -13,15 +13,15 @@ import (
 	"strings"
 	"time"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/files"
-	"ksim/cmd/ksim/session"
-	"ksim/cmd/ksim/story"
-	"ksim/cmd/ksim/story/printable"
-	"ksim/cmd/ksim/studies"
-	"ksim/scenarios"
-	"ksim/scenarios/learn"
+	"ksim/internal/host/files"
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/learn"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
+	"ksim/internal/ui/studies"
 )
 
 type learnOptions struct {
@@ -51,7 +51,7 @@ func (o *learnOptions) Do(s *cli.Streams, args []string) {
 // isVariant reports whether the user asks for a built-in scenario with changed settings.
 func (o *learnOptions) isVariant(word string) bool {
 	moment := cli.MomentOf(word)
-	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenarios.Builtins(), moment.Word)
+	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.Word)
 }
 
 // reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
@@ -243,7 +243,7 @@ func (c *course) Next() (*session.Session, []session.Question) {
 type progress struct {
 	path   string
 	today  time.Time
-	course []scenarios.Chapter
+	course []scenario.Chapter
 	// Scenarios that were played to the end, by name, or by path for files.
 	Scenarios map[string]learnt `json:"scenarios"`
 	Missed    []missed          `json:"missed"`
@@ -270,7 +270,7 @@ type lesson struct {
 }
 
 func readProgress(s *cli.Streams) *progress {
-	p := &progress{today: time.Now(), course: scenarios.Course(), Scenarios: map[string]learnt{}}
+	p := &progress{today: time.Now(), course: scenario.Course(), Scenarios: map[string]learnt{}}
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".local", "state")
 	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // others are to be ignored, says its specification

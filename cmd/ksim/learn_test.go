@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/scenarios"
-	"ksim/sim/thorough"
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
 )
 
 // learner goes through a course on a small screen.
@@ -110,7 +110,7 @@ func TestAChapterEndsWithADrill(t *testing.T) {
 // A question that was missed returns after a day, and then after longer and longer times, until it is known.
 func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]learnt{"one": {}},
-		course: []scenarios.Chapter{{Lessons: []string{"one", "two"}}}}
+		course: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
 	p.answered("one", "When?", false)
 	p.answered("one", "Where?", true)
 	var returned []string

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
+	"ksim/internal/ui/cli"
 )
 
 // notice is a file that must be passed on with the program.

@@ -9,13 +9,14 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/story"
-	"ksim/cmd/ksim/story/layout"
-	"ksim/cmd/ksim/story/printable"
-	"ksim/cmd/ksim/studies"
-	"ksim/scenarios"
-	"ksim/scenarios/source"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
 )
 
 // The commands in this file show what is built in: scenarios and topologies.
@@ -29,12 +30,12 @@ type listOptions struct {
 // section is a group of scenarios under a heading: a chapter of the course, or a theme.
 type section struct {
 	heading string
-	rows    []scenarios.Summary
+	rows    []scenario.Summary
 }
 
 // Do lists the built-in scenarios.
 func (o *listOptions) Do(s *cli.Streams, terms []string) {
-	all, err := scenarios.Summaries()
+	all, err := scenario.Summaries()
 	cli.Must(err)
 	o.Claim = strings.ToUpper(o.Claim)
 	cli.Check(checkClaim(o.Claim, all))
@@ -42,7 +43,7 @@ func (o *listOptions) Do(s *cli.Streams, terms []string) {
 	rows := o.filter(all, query)
 	s.Answer(o.Output, rows)
 	if len(rows) == 0 {
-		s.Note("no built-in scenario fits all of that%s", scenarios.SuggestScenarios(query))
+		s.Note("no built-in scenario fits all of that%s", scenario.SuggestScenarios(query))
 		return
 	}
 
@@ -66,7 +67,7 @@ func (o *listOptions) Do(s *cli.Streams, terms []string) {
 }
 
 // checkClaim returns an error if a claim is given that no scenario has.
-func checkClaim(claim string, all []scenarios.Summary) error {
+func checkClaim(claim string, all []scenario.Summary) error {
 	var claims []string
 	for _, summary := range all {
 		claims = append(claims, summary.Claims...)
@@ -80,8 +81,8 @@ func checkClaim(claim string, all []scenarios.Summary) error {
 }
 
 // filter returns the scenarios that match the flags and the search terms.
-func (o *listOptions) filter(all []scenarios.Summary, query string) []scenarios.Summary {
-	rows := []scenarios.Summary{}
+func (o *listOptions) filter(all []scenario.Summary, query string) []scenario.Summary {
+	rows := []scenario.Summary{}
 	for _, summary := range all {
 		switch {
 		case o.Theme != "" && summary.Theme != string(o.Theme):
@@ -96,7 +97,7 @@ func (o *listOptions) filter(all []scenarios.Summary, query string) []scenarios.
 }
 
 // byTheme groups scenarios that are sorted by theme.
-func byTheme(rows []scenarios.Summary) []section {
+func byTheme(rows []scenario.Summary) []section {
 	var sections []section
 	for i, row := range rows {
 		if i == 0 || row.Theme != rows[i-1].Theme {
@@ -109,12 +110,12 @@ func byTheme(rows []scenarios.Summary) []section {
 }
 
 // byChapter returns the scenarios of the guide's chapters, in the guide's order.
-func byChapter(all []scenarios.Summary) []section {
+func byChapter(all []scenario.Summary) []section {
 	var sections []section
-	for number, chapter := range scenarios.Guide() {
+	for number, chapter := range scenario.Guide() {
 		next := section{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
 		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
-			i := slices.IndexFunc(all, func(s scenarios.Summary) bool { return s.Name == name })
+			i := slices.IndexFunc(all, func(s scenario.Summary) bool { return s.Name == name })
 			next.rows = append(next.rows, all[i])
 		}
 		sections = append(sections, next)
@@ -133,7 +134,7 @@ func writeFields(w io.Writer, sections []section) {
 }
 
 // also names the commands, besides run, that have something for the scenario.
-func also(r scenarios.Summary) (commands []string) {
+func also(r scenario.Summary) (commands []string) {
 	if r.Questions {
 		commands = append(commands, "learn")
 	}
@@ -146,7 +147,7 @@ func also(r scenarios.Summary) (commands []string) {
 // writeSections writes the list for a person, with as many columns as leave room for the titles, and what to type next.
 func writeSections(page layout.Page, sections []section) {
 	table := [][]string{{"NAME", "LEVEL", "TIME", "ALSO", "CLAIMS", "TITLE"}}
-	var rows []scenarios.Summary
+	var rows []scenario.Summary
 	for _, section := range sections {
 		table = append(table, make([]string, 6), []string{section.heading})
 		for _, r := range section.rows {
@@ -164,10 +165,10 @@ func writeSections(page layout.Page, sections []section) {
 	}
 	page.Table(table)
 	fmt.Fprintln(page)
-	if i := slices.IndexFunc(rows, func(r scenarios.Summary) bool { return r.Questions }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Questions }); i >= 0 {
 		fmt.Fprintf(page, "To begin, with questions:  ksim learn %s\n", rows[i].Name)
 	}
-	if i := slices.IndexFunc(rows, func(r scenarios.Summary) bool { return r.Drill }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Drill }); i >= 0 {
 		fmt.Fprintf(page, "To repair a cluster:       ksim drill %s\n", rows[i].Name)
 	}
 	fmt.Fprintf(page, "To see only what happens:  ksim run %s\n", rows[0].Name)
@@ -177,9 +178,9 @@ type topologyList struct{ Output cli.Choice }
 
 // Do lists the built-in topologies.
 func (o *topologyList) Do(s *cli.Streams, _ []string) {
-	all := cli.Examined(scenarios.TopologyNames())
+	all := cli.Examined(scenario.TopologyNames())
 	s.Answer(o.Output, all)
-	suffixes := scenarios.BalancerSuffixes()
+	suffixes := scenario.BalancerSuffixes()
 	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
 	for _, t := range all {
 		fields := []string{t.Name, fmt.Sprint(len(t.Machines)), fmt.Sprint(t.Etcd.Members), fmt.Sprint(t.Etcd.MayFail),
@@ -196,7 +197,7 @@ func (o *topologyList) Do(s *cli.Streams, _ []string) {
 		fmt.Fprint(s.Out, "\nAll except single have one load balancer. A suffix gives any of them another kind:\n\n")
 		rows = [][]string{{"FOR EXAMPLE", "LOAD BALANCER"}}
 		for _, suffix := range suffixes {
-			rows = append(rows, []string{scenarios.ExampleTopology + suffix[0], suffix[1]})
+			rows = append(rows, []string{scenario.ExampleTopology + suffix[0], suffix[1]})
 		}
 		page.Table(rows)
 		fmt.Fprint(s.Out, "\nDraw one:  ksim topology show stacked-3\n")
@@ -242,11 +243,11 @@ type whyDocument struct {
 }
 
 type whyLink struct {
-	scenarios.EventResult
-	After   scenarios.Seconds `json:"after"`             // from this event to the one it explains
-	Setting string            `json:"setting,omitempty"` // of the wait that began here
-	Waited  scenarios.Seconds `json:"waited,omitempty"`
-	Step    string            `json:"step,omitempty"` // the command that did it
+	runner.EventResult
+	After   runner.Seconds `json:"after"`             // from this event to the one it explains
+	Setting string         `json:"setting,omitempty"` // of the wait that began here
+	Waited  runner.Seconds `json:"waited,omitempty"`
+	Step    string         `json:"step,omitempty"` // the command that did it
 }
 
 // Do explains what has happened to an object.
@@ -259,7 +260,7 @@ func (o *whyOptions) Do(s *cli.Streams, args []string) {
 		at = ptr.Deref(o.At, in.Moment.At)
 	}
 	in.Moment.At = 0 // what comes later may explain it
-	runs, err := work.Play([]cli.Input{in}, scenarios.Options{Quiet: true, AllEvents: true})
+	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true, AllEvents: true})
 	cli.Must(err)
 	cli.Check(in.CheckBegan(runs...))
 	run := runs[0]
@@ -272,9 +273,9 @@ func whyLinks(run *story.Run, links []story.Link) []whyLink {
 	chain := []whyLink{}
 	for _, l := range links {
 		e := l.Event
-		event := scenarios.EventResult{Seq: uint64(e.Seq), T: scenarios.Seconds(l.T), Cause: uint64(e.Cause),
+		event := runner.EventResult{Seq: uint64(e.Seq), T: runner.Seconds(l.T), Cause: uint64(e.Cause),
 			Machine: e.Machine, Component: e.Component, Reason: e.Reason, Object: e.Object, Message: e.Message}
-		chain = append(chain, whyLink{event, scenarios.Seconds(l.After), l.Setting, scenarios.Seconds(l.Waited),
+		chain = append(chain, whyLink{event, runner.Seconds(l.After), l.Setting, runner.Seconds(l.Waited),
 			story.CommandOf(run, &e)})
 	}
 	return chain

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/story/layout"
-	"ksim/scenarios"
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario"
 )
 
 // The list fits the terminal: columns go, those that matter least first, and names and titles stay whole.
 func TestListFitsTheTerminal(t *testing.T) {
-	rows := []scenarios.Summary{{Name: "node-failure", Level: "beginner", Minutes: 12, Questions: true, Theme: "nodes",
+	rows := []scenario.Summary{{Name: "node-failure", Level: "beginner", Minutes: 12, Questions: true, Theme: "nodes",
 		Title:  "A worker dies; six minutes later its pods are replaced elsewhere",
 		Claims: []string{"C01", "C02", "C03"}}}
 	for _, c := range []struct {

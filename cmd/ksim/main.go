@@ -18,16 +18,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/fence"
-	"ksim/cmd/ksim/files"
-	"ksim/cmd/ksim/grading"
-	_ "ksim/cmd/ksim/memory/tuned" // tunes the garbage collector
-	"ksim/cmd/ksim/session"
-	"ksim/cmd/ksim/site"
-	"ksim/cmd/ksim/studies"
-	"ksim/scenarios"
-	"ksim/scenarios/source"
+	"ksim/internal/host/fence"
+	"ksim/internal/host/files"
+	_ "ksim/internal/host/memory/tuned" // tunes the garbage collector
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/grading"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/site"
+	"ksim/internal/ui/studies"
 	"ksim/sim/api/validation"
 	"ksim/sim/shell"
 	"ksim/sim/userland/program"
@@ -167,19 +167,19 @@ func explain(c *cobra.Command, file string) (flags string) {
 var values = sync.OnceValue(func() *strings.Replacer {
 	size := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
 	child := func(l fence.Limits) string {
-		return scenarios.Duration(l.Time) + " of processor time, " + size(l.Memory) + " of memory"
+		return scenario.Duration(l.Time) + " of processor time, " + size(l.Memory) + " of memory"
 	}
 	shards, _ := pages.ReadFile("commands/shards.txt") // it is embedded
 	return strings.NewReplacer("{faults}", shell.FaultList(), "{text}", size(source.MaxBytes),
 		"{grown}", size(source.MaxGrown), "{values}", fmt.Sprint(source.MaxValues), "{depth}", fmt.Sprint(source.MaxLevels),
 		"{file}", size(files.Most), "{folder}", size(files.MostInAll), "{ratio}", fmt.Sprint(files.Ratio),
 		"{snapshot}", size(files.MostOfSnapshot),
-		"{days}", fmt.Sprint(scenarios.MaxLength.Hours()/24), "{requests}", fmt.Sprint(scenarios.MaxRequests),
+		"{days}", fmt.Sprint(scenario.MaxLength.Hours()/24), "{requests}", fmt.Sprint(scenario.MaxRequests),
 		"{pods}", fmt.Sprint(validation.MaxPods),
 		"{commands}", strings.Join(program.Limits(), "\n"+strings.Repeat(" ", 37)), "{command list}", shell.CommandList(),
 		"{session}", child(fence.Limits{Time: grading.SessionTime, Memory: grading.SessionMemory}),
 		"{command}", child(commandLimits()),
-		"{themes}", strings.Join(scenarios.Themes(), ", "), "{levels}", strings.Join(scenarios.Levels(), ", "),
+		"{themes}", strings.Join(scenario.Themes(), ", "), "{levels}", strings.Join(scenario.Levels(), ", "),
 		"{shards}", string(shards),
 		"{seed}", "random seed (default: the scenario's)",
 		"{set}", "change a setting, as `name=value` (see ksim help settings); may be repeated",

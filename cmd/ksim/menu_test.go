@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/scenarios"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/sim/shell"
 )
 
@@ -84,9 +85,9 @@ func TestWhatAnEditorLeavesIsReplayed(t *testing.T) {
 	assert.Contains(t, text(screen), "Edit cancelled, no changes made.")
 	require.Len(t, f.Acts, 1)
 	saved := f.Save()
-	s, err := scenarios.Parse(scenarios.Source{Name: "saved.yaml", Data: saved})
+	s, err := scenario.Parse(scenario.Source{Name: "saved.yaml", Data: saved})
 	require.NoError(t, err, string(saved))
-	_, result, err := scenarios.Play(s, scenarios.Options{Quiet: true})
+	_, result, err := runner.Play(s, runner.Options{Quiet: true})
 	require.NoError(t, err)
 	assert.Equal(t, f.Run.Report().Log.Digest(), result.Digest)
 }

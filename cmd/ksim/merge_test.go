@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // Shards that are merged tell what one machine tells, byte for byte, also if one of them was interrupted.

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // pageOf runs ksim, and returns the page that it wrote.

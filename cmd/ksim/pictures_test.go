@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/session"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // The pictures of the cockpit in the documents show what it shows now. Run with -update after a change, and look at

@@ -9,9 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
 )
 
 var longer = flag.Bool("longer", false, "play all scenarios, drills and sequences of commands, not only a few")
@@ -23,7 +24,7 @@ func never() bool { return false }
 func TestEachScenarioCanBeWatchedToItsEnd(t *testing.T) {
 	thorough.Skip(t)
 	quick := []string{"quorum-loss", "expired-certificates", "even-split", "two-balancers"}
-	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *scenarios.Result) {
+	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *runner.Result) {
 		end := time.Duration(result.Duration)
 		screen := newScreen(t)
 		cockpit := drive(f)
@@ -46,16 +47,16 @@ func TestEachScenarioCanBeWatchedToItsEnd(t *testing.T) {
 // Whoever types a command and has the scenario continue sees its other steps, too, and what is saved replays exactly.
 func TestEachScenarioContinuesBesideACommand(t *testing.T) {
 	quick := []string{"drain-budget", "two-of-three-lost"}
-	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *scenarios.Result) {
+	eachScenario(t, quick, func(t *testing.T, f *session.Session, result *runner.Result) {
 		f.Advance(time.Second, never)
 		f.Type("kubectl get nodes")
 		f.Follow()
 		f.Advance(time.Duration(result.Duration)+time.Minute, never)
 		assert.Empty(t, f.Coming())
 		saved := f.Save()
-		again, err := scenarios.Parse(scenarios.Source{Name: "saved.yaml", Data: saved})
+		again, err := scenario.Parse(scenario.Source{Name: "saved.yaml", Data: saved})
 		require.NoError(t, err, string(saved))
-		_, replayed, err := scenarios.Play(again, scenarios.Options{Quiet: true})
+		_, replayed, err := runner.Play(again, runner.Options{Quiet: true})
 		require.NoError(t, err)
 		assert.Equal(t, f.Run.Report().Log.Digest(), replayed.Digest, string(saved))
 		assert.Len(t, replayed.Steps, len(result.Steps)+1)
@@ -63,9 +64,9 @@ func TestEachScenarioContinuesBesideACommand(t *testing.T) {
 }
 
 // eachScenario calls check with a flight over each of some scenarios, and with its run; with -longer, over all.
-func eachScenario(t *testing.T, names []string, check func(*testing.T, *session.Session, *scenarios.Result)) {
+func eachScenario(t *testing.T, names []string, check func(*testing.T, *session.Session, *runner.Result)) {
 	if *longer {
-		names = scenarios.Builtins()
+		names = scenario.Builtins()
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
@@ -73,7 +74,7 @@ func eachScenario(t *testing.T, names []string, check func(*testing.T, *session.
 				t.Parallel()
 			}
 			f := flightTo(t, name, 0)
-			_, result, err := scenarios.Play(f.Scenario, scenarios.Options{Quiet: true})
+			_, result, err := runner.Play(f.Scenario, runner.Options{Quiet: true})
 			require.NoError(t, err)
 			check(t, f, result)
 		})

@@ -10,13 +10,13 @@ import (
 	"github.com/gdamore/tcell/v2"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/memory"
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
+	"ksim/internal/host/memory"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
 )
 
-func benched(b *testing.B, scenario string) (*session.Session, *driver, tcell.SimulationScreen) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "playground", Data: []byte(scenario)})
+func benched(b *testing.B, sc string) (*session.Session, *driver, tcell.SimulationScreen) {
+	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(sc)})
 	require.NoError(b, err)
 	f, err := session.New(s, session.Options{Seed: 1, Look: memory.Keep(memory.Small).Look})
 	require.NoError(b, err)

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
 )
 
 // trainee is somebody in the cockpit of a drill.
@@ -26,12 +26,12 @@ type trainee struct {
 	screen  tcell.SimulationScreen
 }
 
-func train(t *testing.T, s *scenarios.Scenario, student string) *trainee {
+func train(t *testing.T, s *scenario.Scenario, student string) *trainee {
 	return open(t, s, session.Options{Student: student})
 }
 
 // open opens a drill with some options.
-func open(t *testing.T, s *scenarios.Scenario, how session.Options) *trainee {
+func open(t *testing.T, s *scenario.Scenario, how session.Options) *trainee {
 	t.Chdir(t.TempDir())
 	how.Seed, how.Drill, how.Word = s.OwnSeed(), "play", s.Name
 	if how.Student != "" {
@@ -64,7 +64,7 @@ func (t *trainee) types(line string) string { return t.press("esc", "$", line, "
 // What is typed and done in the cockpit is graded as it is typed at the prompt of ksim drill; the session that lies
 // beside afterwards gets the same grade from ksim grade, to the same digest.
 func TestADrillInTheCockpit(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn +
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"hints: [Look at the machines.]\nthen: [{name: nobody knew of this, after: 1m, run: fault reboot cp-1}]\n")})
 	require.NoError(t, err)
 	ann := train(t, s, "ann")
@@ -116,7 +116,7 @@ func TestADrillInTheCockpit(t *testing.T) {
 // Somebody who types a command without $ before it gets its output, on the overview and on a page. Outside of drills,
 // letters are keys.
 func TestInADrillLettersAreTyped(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn)})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
 	require.NoError(t, err)
 	ann := train(t, s, "")
 	ann.types("touch repaired")
@@ -137,7 +137,7 @@ func TestInADrillLettersAreTyped(t *testing.T) {
 // On a phone, too, the last screen of a failed drill says what went wrong. On a page, it names no commands for a
 // terminal, and after a drill of an exam there is no file to hand in yet.
 func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn +
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"lesson: |\n" + strings.Repeat("  A machine that is off does nothing.\n\n", 20))})
 	require.NoError(t, err)
 	for _, c := range []struct {
@@ -159,7 +159,7 @@ func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
 
 // A hint is known from then on. So it still counts after u, and after going back to before it.
 func TestHintsAreNotTakenBack(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn +
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
 		"hints: [one, two, three]\n")})
 	require.NoError(t, err)
 	ann := train(t, s, "")
@@ -177,7 +177,7 @@ func TestHintsAreNotTakenBack(t *testing.T) {
 
 // Whoever plays on and on has no more time than others. What they typed gets the same grade when it is played again.
 func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn + "timeLimit: 5m\n")})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn + "timeLimit: 5m\n")})
 	require.NoError(t, err)
 	ann := train(t, s, "")
 	assert.Contains(t, ann.press(":", "9:00", "enter"), "The time is up")
@@ -202,7 +202,7 @@ func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
 // Every built-in drill opens in the cockpit, and is passed with the first of its solutions.
 func TestBuiltInDrillsAreSolvedInTheCockpit(t *testing.T) {
 	few := []string{"node-repair", "drain-budget", "quorum-restart"}
-	course, err := scenarios.Summaries()
+	course, err := scenario.Summaries()
 	require.NoError(t, err)
 	for _, about := range course {
 		if !about.Drill || !*longer && !slices.Contains(few, about.Name) {
@@ -242,7 +242,7 @@ func TestADrillKeepsItsCauseToItself(t *testing.T) {
 
 // What is typed while another command works, as a drain that hangs, is answered.
 func TestADrillAnswersBesideACommandThatWorks(t *testing.T) {
-	s, err := scenarios.Parse(scenarios.Source{Name: "small.yaml", Data: []byte(switchedOn)})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
 	require.NoError(t, err)
 	ann := train(t, s, "")
 	for _, key := range []string{"$", "sleep 1000", "enter", "$", "hostname -f", "enter"} {

@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/internal/thorough"
 )
 
 // Whatever is pressed and typed, at whatever size of the screen: the cockpit does not fail, and what it saves replays
@@ -40,7 +41,7 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 		"echo a\necho b", "until pwd; do\nsleep 1; done", "hint", "status", "done",
 		"kubectl rollout restart deployment web", ":1:30", ":0:07", ":pods", ":until t > duration(\"20s\")"}
 	rapid.Check(t, func(t *rapid.T) {
-		words := append([]string{"playground", "node-failure", "drain-budget"}, scenarios.Builtins()...)
+		words := append([]string{"playground", "node-failure", "drain-budget"}, scenario.Builtins()...)
 		word := rapid.SampledFrom(words).Draw(t, "scenario")
 		in, err := loadOne(word)
 		require.NoError(t, err)
@@ -94,9 +95,9 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 			return
 		}
 		saved := f.Save()
-		again, err := scenarios.Parse(scenarios.Source{Name: "saved.yaml", Data: saved})
+		again, err := scenario.Parse(scenario.Source{Name: "saved.yaml", Data: saved})
 		require.NoError(t, err, string(saved))
-		_, result, err := scenarios.Play(again, scenarios.Options{Quiet: true})
+		_, result, err := runner.Play(again, runner.Options{Quiet: true})
 		require.NoError(t, err)
 		require.Equal(t, f.Run.Report().Log.Digest(), result.Digest, string(saved))
 	})

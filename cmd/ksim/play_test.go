@@ -14,11 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
 )
 
 // fly has keys pressed in the cockpit over a scenario, and returns the screen after each of them.
@@ -64,7 +65,7 @@ func text(screen tcell.SimulationScreen) string {
 }
 
 func flightOf(t *testing.T) *session.Session {
-	s, err := scenarios.Parse(scenarios.Source{Name: "playground", Data: []byte(textOf("playground"))})
+	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(textOf("playground"))})
 	require.NoError(t, err)
 	f, err := session.New(s, session.Options{Seed: 1, Word: "playground"})
 	require.NoError(t, err)
@@ -121,7 +122,7 @@ func TestACockpitStory(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, loaded[0].Scenario.Warnings, "the last command begins before the end")
 	assert.Equal(t, "the pager goes off", loaded[0].Scenario.Notes[0].Text)
-	_, result, err := scenarios.Play(loaded[0].Scenario, scenarios.Options{Quiet: true})
+	_, result, err := runner.Play(loaded[0].Scenario, runner.Options{Quiet: true})
 	require.NoError(t, err)
 	assert.Equal(t, f.Run.Report().Log.Digest(), result.Digest)
 }
@@ -291,7 +292,7 @@ func TestHealingEndsWhatWasToCome(t *testing.T) {
 // when that is, and not that nobody will ever lead.
 func TestTheEndOfADeadConnectionIsKnown(t *testing.T) {
 	thorough.Skip(t)
-	in, err := loadOne("../../scenarios/testdata/field/dead-connection-ends.yaml")
+	in, err := loadOne("../../test/scenarios/testdata/field/dead-connection-ends.yaml")
 	require.NoError(t, err)
 	f, err := session.New(in.Scenario, session.Options{Seed: 2})
 	require.NoError(t, err)

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"mvdan.cc/sh/v3/shell"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/story/layout"
-	"ksim/cmd/ksim/studies"
-	"ksim/sim/thorough"
+	"ksim/internal/report/layout"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
 )
 
 // quote finds the outputs that documents show. Before each stands where it is from, one of
@@ -78,7 +78,7 @@ func decided(t *testing.T) map[string]string {
 // ownCluster is what documents call the file with the reader's own cluster, and realCluster the one that stands in.
 const (
 	ownCluster  = "cluster.yaml"
-	realCluster = "../../scenarios/dump/testdata/cluster.yaml.gz"
+	realCluster = "../../internal/scenario/dump/testdata/cluster.yaml.gz"
 )
 
 // TestDocumentsShowWhatIsPrinted: the outputs in the README and in the guide are the output, but for the wall time.

@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/cockpit"
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/sim/thorough"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/cockpit"
 )
 
 // The cockpit at the moments that it has to make clear at once, as text. Run with -update after a change, and look at
@@ -166,7 +166,7 @@ func TestAFilterChangesNoCommand(t *testing.T) {
 // A probe on a machine that is off sends no requests, so nothing is known of what it asks.
 func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
 	from := strings.Replace(textOf("playground"), "from: admin", "from: cp-1", 1)
-	s, err := scenarios.Parse(scenarios.Source{Name: "playground", Data: []byte(from)})
+	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(from)})
 	require.NoError(t, err)
 	f, err := session.New(s, session.Options{Seed: 1})
 	require.NoError(t, err)

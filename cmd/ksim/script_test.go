@@ -8,7 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
 )
 
 var update = flag.Bool("update", false, "write the expected outputs anew; read the difference before keeping it")

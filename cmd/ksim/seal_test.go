@@ -6,24 +6,24 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/session"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 )
 
 // TestASealedDrillTellsNothing: not even after done does the cockpit say what was broken, or how it was judged.
 func TestASealedDrillTellsNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
-	from, err := scenarios.Builtin("node-repair")
+	from, err := scenario.Builtin("node-repair")
 	require.NoError(t, err)
-	whole, err := scenarios.Parse(from)
+	whole, err := scenario.Parse(from)
 	require.NoError(t, err)
 	copied, err := drill.Seal(from, whole)
 	require.NoError(t, err)
 	source, sealed, err := drill.Unseal("exam.yaml", copied)
 	require.NoError(t, err)
 	require.True(t, sealed)
-	s, err := scenarios.Parse(source)
+	s, err := scenario.Parse(source)
 	require.NoError(t, err)
 	for exam, ends := range map[string]string{ // any order: each by itself
 		"": "Hand in the file ann.yaml", "week-7": "What you typed is kept for the exam. Go back to the exam",

@@ -12,11 +12,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/story"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
-	"ksim/sim/thorough"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // TestEveryScenarioTakesChangedSettings runs each built-in scenario that is not a drill with each setting that its
@@ -24,7 +25,7 @@ import (
 // suggests. With -v it prints every comparison and refusal.
 func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 	always := []string{"node-failure", "master-loss", "quorum-loss"}
-	for _, name := range scenarios.Builtins() {
+	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
 			if !slices.Contains(always, name) {
 				thorough.OneOf(25, t)
@@ -61,19 +62,19 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 }
 
 // playWith runs a built-in scenario as ksim run --set does. Its error is a refusal.
-func playWith(name string, set ...string) (scenario *scenarios.Scenario, run *story.Run, err error) {
+func playWith(name string, set ...string) (scenario *scenario.Scenario, run *story.Run, err error) {
 	var in cli.Input
 	if err := cli.Checked(func() { in = (&cli.Request{Set: set, Trusting: true}).Load(name)[0] }); err != nil {
 		return nil, nil, err
 	}
-	run, err = story.Play(in.Scenario, in.Moment.Seed, scenarios.Options{Quiet: true})
+	run, err = story.Play(in.Scenario, in.Moment.Seed, runner.Options{Quiet: true})
 	if err != nil {
 		panic(err)
 	}
 	return in.Scenario, run, in.CheckBegan(run)
 }
 
-func changesToTry(t *testing.T, s *scenarios.Scenario, unchanged *story.Run) []string {
+func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.Run) []string {
 	changes := []string{"controlPlanes=1", "controlPlanes=3", "controlPlanes=5"}
 	for _, name := range unchanged.DecisiveSettings() {
 		setting, known := s.Setting(name)
@@ -97,7 +98,7 @@ var understandable = regexp.MustCompile(`^(its step ".*" needs .*, which this cl
 	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
 
 func assertUnderstandable(t *testing.T, err error, change string) {
-	var refusal *scenarios.VariantError
+	var refusal *scenario.VariantError
 	if !errors.As(err, &refusal) {
 		assert.ErrorContains(t, err, "--set "+change+": this cannot be set: ")
 		return
@@ -108,9 +109,9 @@ func assertUnderstandable(t *testing.T, err error, change string) {
 }
 
 // assertTrueStory checks that a report has none of the author's statements, and that the change has reached the run.
-func assertTrueStory(t *testing.T, original, variant *scenarios.Scenario, run, unchanged *story.Run) {
+func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.Run) {
 	var err error
-	run.Diff, err = story.Baseline{Hurried: true, Play: func([]*scenarios.Scenario, []uint64) ([]*story.Run, error) {
+	run.Diff, err = story.Baseline{Hurried: true, Play: func([]*scenario.Scenario, []uint64) ([]*story.Run, error) {
 		return []*story.Run{unchanged}, nil
 	}}.Compare(variant, []*story.Run{run})
 	require.NoError(t, err)
@@ -121,7 +122,7 @@ func assertTrueStory(t *testing.T, original, variant *scenarios.Scenario, run, u
 	story.Text(&text, run, story.Style{Width: 10_000})
 	report := text.String()
 
-	assert.Equal(t, scenarios.Open, run.Result.Verdict)
+	assert.Equal(t, runner.Open, run.Result.Verdict)
 	assert.Contains(t, report, "Compared with the unchanged scenario")
 	assert.NotRegexp(t, `(?m)[✗✓]|^(pass|fail) |, wanted \d|does not match`, report)
 	firstSentence, _, _ := strings.Cut(strings.ReplaceAll(original.Lesson, "`", ""), "\n")
@@ -148,7 +149,7 @@ func assertTrueStory(t *testing.T, original, variant *scenarios.Scenario, run, u
 }
 
 // assertWaitsFollow checks that the events which name a changed time have waited for the new value.
-func assertWaitsFollow(t *testing.T, run *story.Run, change scenarios.Param) {
+func assertWaitsFollow(t *testing.T, run *story.Run, change scenario.Param) {
 	value := change.Value
 	switch change.Name {
 	case "leaseDurationSeconds":

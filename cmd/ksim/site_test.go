@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 const ownScenario = `ksim: 1

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
 )
 
 // A shorter grace period finds a dead node as much sooner, and calls more nodes dead that work.

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"mvdan.cc/sh/v3/shell"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/studies"
-	"ksim/scenarios/outage"
-	"ksim/sim/thorough"
+	"ksim/internal/plan/outage"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
 )
 
 // proofs say of each kind of conclusion what the runs that it names must show. lost returns the share of a probe's

@@ -9,8 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/story"
-	"ksim/scenarios"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 )
 
 // crime is a command that alone can have led to what is asked about.
@@ -81,9 +82,9 @@ func TestWhyNamesTheGuiltyCommand(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			c := crimes[int(seed)%len(crimes)]
 			text := strings.ReplaceAll(sequenceOf(&c, random), "\t", "  ")
-			scenario, err := scenarios.Parse(scenarios.Source{Name: "who", Data: []byte(text)})
+			scenario, err := scenario.Parse(scenario.Source{Name: "who", Data: []byte(text)})
 			require.NoError(t, err, text)
-			outcome, err := story.Play(scenario, seed+1, scenarios.Options{Quiet: true, AllEvents: true})
+			outcome, err := story.Play(scenario, seed+1, runner.Options{Quiet: true, AllEvents: true})
 			require.NoError(t, err)
 			if c.asked == newLeader {
 				for _, e := range outcome.Trace {

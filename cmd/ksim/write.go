@@ -9,12 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"ksim/cmd/ksim/cli"
-	"ksim/cmd/ksim/files"
-	"ksim/cmd/ksim/story"
-	"ksim/scenarios"
-	"ksim/scenarios/drill"
-	"ksim/scenarios/source"
+	"ksim/internal/host/files"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
 )
 
 // The commands in this file are for people who write scenarios.
@@ -31,9 +32,9 @@ type newOptions struct {
 func (o *newOptions) Do(s *cli.Streams, args []string) {
 	name, path := args[0], o.Output
 	plain := strings.TrimSuffix(name, ".yaml")
-	cli.Refuse(plain != name && scenarios.ValidName(plain),
+	cli.Refuse(plain != name && scenario.ValidName(plain),
 		"%q: want the scenario's name, without .yaml: ksim new %s", name, plain)
-	cli.Refuse(!scenarios.ValidName(name),
+	cli.Refuse(!scenario.ValidName(name),
 		"%q cannot be a scenario's name: want lower-case letters, digits and dashes, as in my-scenario", name)
 	template, next := "my-scenario", "run"
 	if o.Drill {
@@ -75,7 +76,7 @@ func (o *showOptions) Do(s *cli.Streams, args []string) {
 func showSettings(s *cli.Streams, word string) error {
 	work := cli.NewWork(s)
 	in := (&cli.Request{Trusting: true}).LoadPart(word)[0]
-	runs, err := work.Play([]cli.Input{in}, scenarios.Options{Quiet: true})
+	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true})
 	cli.Must(err)
 	if err := in.CheckBegan(runs...); err != nil {
 		return err
@@ -103,7 +104,7 @@ func seal(s *cli.Streams, args []string) {
 	cli.Got(out.Write(cli.Got(exam.Seal(copies))))
 }
 
-func schema(s *cli.Streams, _ []string) { cli.WriteJSON(s.Out, scenarios.Schema()) }
+func schema(s *cli.Streams, _ []string) { cli.WriteJSON(s.Out, scenario.Schema()) }
 
 type lintOptions struct {
 	Set    []string

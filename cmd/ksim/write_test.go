@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/cmd/ksim/cli"
+	"ksim/internal/ui/cli"
 )
 
 func TestTemplatesPassWithAndWithoutTheirOptionalParts(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/kubeadm/phases"
-	"ksim/sim/cluster/kubevip"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/lb/balancer"
+	"ksim/sim/lb/kubevip"
 )
 
 // server returns the URL that the kubeconfig files of a machine name.

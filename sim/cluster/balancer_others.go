@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"ksim/sim/api"
-	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
+	"ksim/sim/lb/balancer"
 )
 
 // This file installs the load balancers that need neither a machine nor a shared address: a proxy on each node, a name

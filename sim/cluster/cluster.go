@@ -9,15 +9,15 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/cluster/kubeadm/config"
-	"ksim/sim/cluster/kubelet"
-	"ksim/sim/cluster/kubeproxy"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubelet"
+	"ksim/sim/node/kubeproxy"
+	"ksim/sim/node/systemd"
 )
 
 // Cluster is a running cluster.

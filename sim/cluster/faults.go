@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"ksim/sim"
-	"ksim/sim/cluster/balancer"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
+	"ksim/sim/lb/balancer"
 )
 
 // faults is the outside world: what can be done to machines, processes and the network. Each fault acts at once and

@@ -11,9 +11,9 @@ import (
 	"ksim/sim/cluster/packages"
 	"ksim/sim/cluster/pki"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/systemd"
 )
 
 // Where things lie that are not kubeadm's.

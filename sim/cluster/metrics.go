@@ -8,9 +8,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim/api/metrics"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/cluster/metricsserver"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 )
 
 // unplayed starts those parts of a container's program that ksim models.

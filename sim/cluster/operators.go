@@ -13,9 +13,9 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 )
 
 // Models what three operators that ksim does not run are installed for: cert-manager, External Secrets and Sealed

@@ -9,17 +9,17 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"ksim/sim/api"
-	"ksim/sim/cluster/balancer"
-	"ksim/sim/cluster/containerd"
-	"ksim/sim/cluster/keepalived"
-	"ksim/sim/cluster/kubelet"
-	"ksim/sim/cluster/kubeproxy"
 	"ksim/sim/cluster/packages"
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/controlplane/apiserver"
 	"ksim/sim/controlplane/controllers"
 	"ksim/sim/controlplane/scheduler"
 	"ksim/sim/hardware"
+	"ksim/sim/lb/balancer"
+	"ksim/sim/lb/keepalived"
+	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubelet"
+	"ksim/sim/node/kubeproxy"
+	"ksim/sim/node/systemd"
 	"ksim/sim/raft"
 )
 

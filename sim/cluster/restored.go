@@ -8,7 +8,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
-	"ksim/sim/cluster/kubelet"
+	"ksim/sim/node/kubelet"
 	"ksim/sim/raft"
 )
 

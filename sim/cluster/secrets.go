@@ -10,9 +10,9 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 )
 
 // Models Secrets that are created by programs which ksim does not run: many operators, Jobs and init containers create

@@ -15,7 +15,8 @@ import (
 	"ksim/sim/internal/samples"
 
 	appsv1 "k8s.io/api/apps/v1"
-	"ksim/sim/thorough"
+
+	"ksim/internal/thorough"
 )
 
 // Timelines of the control plane's programs: two controller managers (the recording's shared one API server), a

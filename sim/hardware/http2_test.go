@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/thorough"
 	"ksim/sim"
-	"ksim/sim/thorough"
 )
 
 // pairOf makes two running machines with a fixed latency of 1 ms.

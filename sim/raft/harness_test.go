@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/thorough"
 	"ksim/sim"
 	"ksim/sim/hardware"
-	"ksim/sim/thorough"
 )
 
 // group is etcd members on machines of their own, and a machine for clients.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"ksim/sim/thorough"
+	"ksim/internal/thorough"
 )
 
 // What would go on for ever, or fill the memory, while hardly any time passes ends with one message; so does what runs

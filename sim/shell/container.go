@@ -3,7 +3,7 @@ package shell
 import (
 	"slices"
 
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )

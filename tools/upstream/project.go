@@ -23,7 +23,7 @@ const (
 	usageFolder     = "sim/shell/kubectl/usage/"
 	definitionsFile = "sim/shell/kubectl/explain/definitions.json"
 	markersFile     = "sim/api/markers/markers.txt"
-	kubeletFile     = "sim/cluster/kubelet/configfile/v1beta1/types.go"
+	kubeletFile     = "sim/node/kubelet/configfile/v1beta1/types.go"
 )
 
 // project is ksim's source.

@@ -13,11 +13,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"ksim/internal/thorough"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/controlplane/internal/fakeapi"
 	"ksim/sim/hardware"
-	"ksim/sim/thorough"
 )
 
 // bench is a controller manager on a fake API server, with kubelets that only renew their leases.

@@ -7,13 +7,13 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
-	"ksim/sim/cluster/kubeproxy"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubeproxy"
+	"ksim/sim/node/systemd"
 )
 
 // Cluster is what commands are typed into: a running cluster.

@@ -8,8 +8,8 @@ import (
 
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/hardware"
+	"ksim/sim/node/systemd"
 	"ksim/sim/userland/program"
 )
 

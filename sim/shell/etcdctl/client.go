@@ -212,7 +212,7 @@ func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
 	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
 		KeepAliveTimeout: c.global.keepAliveOut, Credentials: &credentials,
-		Failed: func(a raft.Attempt) { c.logAttempt(s, first, a) },
+		Failed:     func(a raft.Attempt) { c.logAttempt(s, first, a) },
 		StrictURLs: c.hasStrictURLs(), Unreachable: c.connectionFailed})
 }
 

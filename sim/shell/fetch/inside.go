@@ -17,8 +17,8 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubectl"
 )

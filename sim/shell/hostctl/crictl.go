@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ksim/sim"
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 )
 

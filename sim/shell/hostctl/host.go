@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"ksim/sim/cluster/systemd"
 	"ksim/sim/hardware"
+	"ksim/sim/node/systemd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )

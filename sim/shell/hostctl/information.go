@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"ksim/sim"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"ksim/sim/cluster/logs"
-	"ksim/sim/cluster/systemd"
+	"ksim/sim/node/logs"
+	"ksim/sim/node/systemd"
 	"ksim/sim/shell/admin"
 )
 

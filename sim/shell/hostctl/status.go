@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"ksim/sim/cluster/systemd"
+	"ksim/sim/node/systemd"
 )
 
 // statusLines is how much of the journal systemctl status shows.

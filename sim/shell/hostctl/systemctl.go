@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ksim/sim"
-	"ksim/sim/cluster/systemd"
+	"ksim/sim/node/systemd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"

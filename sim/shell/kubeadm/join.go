@@ -10,12 +10,12 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/pki"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 )
 

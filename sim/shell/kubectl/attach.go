@@ -12,7 +12,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )

@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 )
 
 // Models kubectl exec (pkg/cmd/exec, v0.36). Leaves out: terminals.

@@ -15,9 +15,9 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/route"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubectl/usage"
 	"ksim/sim/userland/program"

@@ -11,7 +11,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 )
 
 // kubeletWriteTimeout is how long a kubelet goes on with an answer (pkg/kubelet/server/server.go).

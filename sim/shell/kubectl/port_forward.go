@@ -13,8 +13,8 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
 	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
 )
 
 // Models kubectl port-forward (pkg/cmd/portforward and client-go tools/portforward, v0.36). It stays with the pod that

@@ -12,7 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
-	"ksim/sim/cluster/containerd"
+	"ksim/sim/node/containerd"
 )
 
 // Models the manifests of CoreDNS that kubeadm writes (cmd/kubeadm/app/phases/addons/dns/manifests.go, v1.11 to v1.37).

@@ -1,0 +1,73 @@
+package fence
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/thorough"
+)
+
+// TestMain is what a child does: one thing that its first argument names.
+func TestMain(m *testing.M) {
+	if !Inside() {
+		os.Exit(m.Run())
+	}
+	Enter()
+	switch os.Args[1] {
+	case "works":
+		os.Exit(7)
+	case "grows":
+		for held := [][]byte{}; ; {
+			held = append(held, []byte(strings.Repeat("a", 1<<20)))
+			_ = held[0]
+		}
+	case "leaps":
+		_ = strings.Repeat("a", 1<<40)
+	case "spins":
+		for n := 0; ; n++ {
+			_ = n
+		}
+	case "nests":
+		os.Exit(nest(0))
+	case "panics":
+		panic("ksim has a mistake")
+	}
+}
+
+// nest calls itself until the stack is too large.
+func nest(n int) int {
+	if n == 1<<40 {
+		return 0
+	}
+	return nest(n+1) + 1
+}
+
+func TestAChildThatUsesTooMuchIsEnded(t *testing.T) {
+	thorough.Skip(t)
+	for what, want := range map[string]string{"works": "", "grows": "200 MiB of memory", "leaps": "200 MiB of memory",
+		"spins": "1s of processor time", "nests": "it needs"} {
+		limits := Limits{Memory: 200 << 20}
+		if what == "spins" {
+			limits.Time = time.Second
+		}
+		child, err := Start([]string{what}, limits, nil)
+		require.NoError(t, err)
+		err = child.Wait()
+		var over *OverError
+		if want == "" {
+			require.NoError(t, err, what)
+			assert.Equal(t, 7, child.ProcessState.ExitCode())
+		} else if assert.True(t, errors.As(err, &over), "%s: %v", what, err) {
+			assert.ErrorContains(t, err, want, what)
+		}
+	}
+	child, err := Start([]string{"panics"}, Limits{Memory: 200 << 20}, nil)
+	require.NoError(t, err)
+	assert.ErrorContains(t, child.Wait(), "ksim has a mistake")
+}

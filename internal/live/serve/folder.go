@@ -1,0 +1,183 @@
+package serve
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"ksim/internal/report/printable"
+	"ksim/sim/gateway"
+)
+
+// keys are the certificates of one server. They are made anew each time, and the authority's key is never written.
+type keys struct {
+	server                       *tls.Config
+	authority, client, clientKey []byte // PEM
+}
+
+func newKeys() (*keys, error) {
+	authority, err := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "ksim"}, IsCA: true,
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil)
+	if err != nil {
+		return nil, err
+	}
+	server, serverErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "localhost"},
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, authority)
+	client, clientErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "kubernetes-admin"},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, authority)
+	if err := errors.Join(serverErr, clientErr); err != nil {
+		return nil, err
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
+	trusted := x509.NewCertPool()
+	trusted.AddCert(authority.Leaf)
+	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
+	return &keys{&tls.Config{Certificates: []tls.Certificate{*server}, ClientCAs: trusted,
+		ClientAuth: tls.RequireAndVerifyClientCert, NextProtos: []string{"h2", "http/1.1"}},
+		encode("CERTIFICATE", authority.Leaf.Raw), encode("CERTIFICATE", client.Leaf.Raw), encode("PRIVATE KEY", key)}, err
+}
+
+// issue makes a key and a certificate for it. If by is nil, the certificate is self-signed.
+func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
+	if by == nil {
+		by = &tls.Certificate{Leaf: template, PrivateKey: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, by.Leaf, key.Public(), by.PrivateKey)
+	if err != nil {
+		return nil, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+}
+
+// Folder has the files with which clients connect.
+type Folder struct {
+	Path       string   // absolute
+	Kubeconfig string   // the path of that file
+	Kubectl    []string // the variables for kubectl and client-go, as NAME=value
+	Etcdctl    []string // those for etcdctl
+	temporary  bool
+}
+
+// user is the only user in the kubeconfig.
+const user = "ksim-admin"
+
+// ours reports whether ksim has written a kubeconfig file, and nobody has added a user to it. Only such a file may be
+// replaced.
+func ours(path string) bool {
+	var config struct{ Users []struct{ Name string } }
+	text, err := os.ReadFile(path)
+	return err == nil && yaml.Unmarshal(text, &config) == nil && len(config.Users) == 1 && config.Users[0].Name == user
+}
+
+func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
+	if f = (&Folder{temporary: path == ""}); f.temporary {
+		if path, err = os.MkdirTemp("", "ksim-"); err != nil {
+			return nil, err
+		}
+	}
+	if f.Path, err = filepath.Abs(path); err != nil {
+		return nil, err
+	}
+	f.Kubeconfig = filepath.Join(f.Path, "kubeconfig")
+	f.Kubectl = []string{"KUBECONFIG=" + f.Kubeconfig}
+	var members []string
+	for _, p := range ports {
+		if p.API == gateway.Etcd {
+			members = append(members, p.URL())
+		}
+	}
+	etcd := func(name string) string { return filepath.Join(f.Path, "etcd", name) }
+	f.Etcdctl = []string{"ETCDCTL_ENDPOINTS=" + strings.Join(members, ","), "ETCDCTL_CACERT=" + etcd("ca.crt"),
+		"ETCDCTL_CERT=" + etcd("client.crt"), "ETCDCTL_KEY=" + etcd("client.key")}
+	files := []struct {
+		path string
+		text []byte
+	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.authority}, {etcd("client.crt"), k.client},
+		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(export(f.Etcdctl) + "\n")}}
+	for _, file := range files {
+		if _, err := os.Lstat(file.path); err == nil && !ours(f.Kubeconfig) {
+			return nil, fmt.Errorf("%s exists and is not from ksim; name another folder", file.path)
+		}
+	}
+	err = os.MkdirAll(etcd(""), 0o700)
+	for _, file := range files {
+		if err == nil {
+			err = os.WriteFile(file.path, file.text, 0o600)
+		}
+	}
+	return f, err
+}
+
+// ForTests returns all variables for a program that tests something, as NAME=value. kubectl's cache is in the folder,
+// too: it would grow with each new port.
+func (f *Folder) ForTests() []string {
+	return slices.Concat(f.Kubectl, f.Etcdctl,
+		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
+}
+
+// Lines returns the two lines that point a shell at the cluster: one for kubectl, one for etcdctl.
+func (f *Folder) Lines() []string { return []string{export(f.Kubectl), export(f.Etcdctl)} }
+
+// ShortLines is Lines for a screen, where a long line would be broken.
+func (f *Folder) ShortLines() []string {
+	return []string{export(f.Kubectl), "source " + printable.Quoted(filepath.Join(f.Path, "etcd", "env"))}
+}
+
+func export(variables []string) string {
+	line := "export"
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		line += " " + name + "=" + printable.Quoted(value)
+	}
+	return line
+}
+
+// remove removes a temporary folder.
+func (f *Folder) remove() {
+	if f != nil && f.temporary {
+		_ = os.RemoveAll(f.Path) // if it stays, the system removes it some day
+	}
+}
+
+// kubeconfig has a context for each port of the Kubernetes API. The first is named ksim, and each that belongs to an
+// API server is named as its machine.
+func kubeconfig(ports []*Port, k *keys) []byte {
+	type object = map[string]any
+	var clusters, contexts []object
+	add := func(name string, p *Port) {
+		clusters = append(clusters,
+			object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.authority}})
+		contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": user}})
+	}
+	add("ksim", ports[0])
+	for _, p := range ports {
+		if p.API == gateway.Kubernetes && p.Machine != "" {
+			add(p.Machine, p)
+		}
+	}
+	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // it is plain data
+		"clusters": clusters, "contexts": contexts, "users": []object{{"name": user,
+			"user": object{"client-certificate-data": k.client, "client-key-data": k.clientKey}}}})
+	return text
+}

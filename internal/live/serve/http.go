@@ -1,0 +1,179 @@
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+
+	"ksim/sim/gateway"
+)
+
+// mostInRequest is the size of the largest body, or gRPC message, that is passed on. chosen: more than the 3 MiB of the
+// API server and the 2 MiB of etcd, so that these refuse in their own words.
+const mostInRequest = 16 << 20
+
+// unrecorded are the lines of a header that mean nothing to the simulation, or differ from one time to the next.
+var unrecorded = [...]string{"Accept-Encoding", "Content-Length", "Grpc-Accept-Encoding", "Kubectl-Command",
+	"Kubectl-Session", "Te"}
+
+type connectionKey struct{}
+
+func withConnection(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connectionKey{}, c.(*tls.Conn).NetConn())
+}
+
+// exchange is a real request with its answer.
+type exchange struct {
+	*call
+	connection *connection
+	w          http.ResponseWriter
+	grpc       bool
+	begun      bool     // something of the answer was written
+	socket     net.Conn // after an upgrade; nil before
+	gone       func()   // ends the exchange because the client has left
+}
+
+// serveHTTP passes a request on to the simulation, and writes what comes back.
+func serveHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx, gone := context.WithCancel(r.Context())
+	defer gone()
+	x := &exchange{connection: ctx.Value(connectionKey{}).(*connection), w: w, gone: gone,
+		grpc: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
+	m := &gateway.Message{Does: gateway.Request, Method: r.Method, URL: r.URL.RequestURI(),
+		Header: gateway.Header(r.Header.Clone()), Streams: x.grpc || r.Header.Get("Upgrade") != ""}
+	for _, name := range unrecorded {
+		delete(m.Header, name)
+	}
+	if !m.Streams {
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, mostInRequest))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
+			return
+		}
+		m.Body = string(body)
+	}
+	x.call = x.connection.begin(m)
+	defer x.connection.forget(x.call)
+	if x.grpc {
+		go x.readMessages(r.Body)
+	}
+	if !x.answer(ctx) {
+		x.send(gateway.Cancel, nil)
+		if x.socket == nil {
+			panic(http.ErrAbortHandler) // which resets the stream
+		}
+	}
+	if x.socket != nil {
+		_ = x.socket.Close() // all is said
+	}
+}
+
+func (x *exchange) send(does gateway.Action, data []byte) {
+	x.connection.server.send(x.connection, &gateway.Message{Does: does, Call: x.number, Body: string(data)})
+}
+
+// answer writes the parts of the answer as they come, and reports whether it is complete.
+func (x *exchange) answer(ctx context.Context) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-x.parts.filled:
+		}
+		for _, p := range x.parts.take() {
+			if p.end {
+				for name, values := range p.header { // any order: a map again
+					x.w.Header()[http.TrailerPrefix+name] = values
+				}
+				if p.err != nil {
+					x.flush()
+				}
+				return p.err == nil
+			}
+			if x.write(p) != nil {
+				return false
+			}
+		}
+		x.flush()
+	}
+}
+
+func (x *exchange) flush() {
+	if x.socket == nil && x.begun {
+		x.w.(http.Flusher).Flush()
+	}
+}
+
+func (x *exchange) write(p part) (err error) {
+	defer x.unsent.Add(-int64(len(p.data)))
+	x.begun = true
+	switch {
+	case p.status != 0:
+		return x.writeHead(p)
+	case x.socket != nil:
+		_, err = x.socket.Write(p.data)
+	case x.grpc:
+		_, err = x.w.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
+	default:
+		_, err = x.w.Write(p.data)
+	}
+	return err
+}
+
+func (x *exchange) writeHead(p part) error {
+	for name, values := range p.header { // any order: a map again
+		x.w.Header()[name] = values
+	}
+	x.w.WriteHeader(p.status)
+	if p.status != http.StatusSwitchingProtocols {
+		return nil
+	}
+	socket, buffered, err := http.NewResponseController(x.w).Hijack()
+	if err == nil {
+		x.socket = socket
+		go x.readBytes(buffered)
+	}
+	return err
+}
+
+// readBytes passes on what a client sends after an upgrade.
+func (x *exchange) readBytes(from io.Reader) {
+	defer x.gone()
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := from.Read(buffer)
+		if n > 0 {
+			x.send(gateway.Send, buffer[:n])
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// readMessages passes on the messages of a gRPC call, without the five bytes before each
+// (grpc/grpc, doc/PROTOCOL-HTTP2.md).
+func (x *exchange) readMessages(from io.Reader) {
+	for {
+		var prefix [5]byte
+		_, err := io.ReadFull(from, prefix[:])
+		if err == io.EOF {
+			x.send(gateway.Finish, nil)
+			return
+		}
+		size := binary.BigEndian.Uint32(prefix[1:])
+		if compressed := prefix[0] != 0; err != nil || compressed || size > mostInRequest {
+			x.gone()
+			return
+		}
+		message := make([]byte, size)
+		if _, err := io.ReadFull(from, message); err != nil {
+			x.gone()
+			return
+		}
+		x.send(gateway.Send, message)
+	}
+}

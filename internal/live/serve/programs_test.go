@@ -1,0 +1,55 @@
+package serve_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ksim/internal/thorough"
+	"ksim/sim/api"
+	"ksim/simtest"
+)
+
+// programs returns the names of a real program on the PATH, in all versions: kubectl, kubectl-1.36. The test is skipped
+// if there is none, or without KSIM_TESTS=all.
+func programs(t *testing.T, name string) (found []string) {
+	t.Helper()
+	thorough.Skip(t)
+	versioned := regexp.MustCompile("^" + name + `(-[0-9.]+)?$`)
+	for _, folder := range filepath.SplitList(os.Getenv("PATH")) {
+		entries, _ := os.ReadDir(folder) // a folder on the PATH need not exist
+		for _, e := range entries {
+			if versioned.MatchString(e.Name()) && !slices.Contains(found, e.Name()) {
+				found = append(found, e.Name())
+			}
+		}
+	}
+	if len(found) == 0 {
+		t.Skipf("notice: %s is not on the PATH, so it is not tried", name)
+	}
+	return found
+}
+
+// releaseFor gives kubectl-1.38 a cluster of v1.38. A kubectl with another name gets the default release.
+func releaseFor(kubectl string, set ...string) []string {
+	if release, err := api.ParseRelease(strings.TrimPrefix(kubectl, "kubectl-")); err == nil {
+		return append(set, "kubernetes="+release.Version())
+	}
+	return set
+}
+
+// run runs a real program against a cluster, and returns all that it has printed. The test fails if the program does.
+func run(t *testing.T, c *simtest.Cluster, program string, args ...string) string {
+	t.Helper()
+	command := exec.Command(program, args...)
+	command.Env = append(os.Environ(), c.Env...)
+	out, err := command.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+	return string(out)
+}

@@ -1,0 +1,40 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// Advice is tried again when something has happened: a node has become NotReady between these two looks.
+func TestAdviceIsForThePresent(t *testing.T) {
+	source, err := scenario.Builtin("node-failure")
+	require.NoError(t, err)
+	scenario, err := scenario.Parse(source)
+	require.NoError(t, err)
+	s, err := New(scenario, Options{Seed: 1})
+	require.NoError(t, err)
+	defer s.Close()
+	s.Running = true
+	ahead := s.play(nil, nil, 0)
+	defer ahead.close()
+	lost, err := ahead.Ask(`nodes["worker-1"].ready == "Unknown"`)
+	require.NoError(t, err)
+	ahead.Advance(5*time.Minute, lost)
+	for _, at := range []time.Duration{ahead.Now() - time.Second, ahead.Now() + time.Second} {
+		s.Advance(at, func() bool { return false })
+		for !s.Prepare(at, never) {
+			continue
+		}
+		require.NotNil(t, s.Advice)
+		require.Equal(t, at, s.advised)
+	}
+
+	s.Advance(s.Now()+time.Millisecond, never)
+	require.True(t, s.timely(), "while the clock runs")
+	s.Running = false
+	require.False(t, s.timely(), "when it has stopped")
+}

@@ -1,0 +1,35 @@
+package session
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// What was typed is never lost, and lands in no file but its own.
+func TestSessionsAreKept(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Symlink("outside", "small-session.yaml"))
+	small, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(
+		"ksim: 1\nname: small\ncluster: {topology: single, workers: 0}\n" +
+			"grade: [{name: on, points: 1, finally: api.ready.size() > 0}]\n")})
+	require.NoError(t, err)
+	s, err := New(small, Options{Drill: "drill"})
+	require.NoError(t, err)
+	defer s.Close()
+	assert.Equal(t, "small-session-2.yaml", s.Keep())
+	assert.NoFileExists(t, "outside")
+
+	t.Setenv("TMPDIR", t.TempDir())
+	require.NoError(t, os.Mkdir("gone", 0o755))
+	t.Chdir("gone")
+	require.NoError(t, os.Remove("../gone"))
+	kept, err := os.ReadFile(s.Keep())
+	require.NoError(t, err)
+	assert.Contains(t, string(kept), "drill: small")
+	assert.Equal(t, "no such file or directory", s.Drill.NotHere)
+}

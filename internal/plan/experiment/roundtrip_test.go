@@ -1,0 +1,155 @@
+package experiment
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+)
+
+var measured = flag.String("scenarios", "", "with -run FalseAlarms: the built-in scenarios to measure, with commas")
+
+func builtin(t *testing.T, name string, params ...scenario.Param) *scenario.Scenario {
+	from, err := scenario.Builtin(name)
+	require.NoError(t, err)
+	s, err := scenario.Parse(from, params...)
+	require.NoError(t, err)
+	return s
+}
+
+func record(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recording) {
+	for seed := range count {
+		r, err := Record(s, runner.Options{Seed: new(uint64(first + seed))})
+		require.NoError(t, err)
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// expectedOf returns the timeline of runs as ksim verify reads it from a document.
+func expectedOf(t *testing.T, runs []*Recording) *Timeline {
+	predicted, err := Predict("test", runs)
+	require.NoError(t, err)
+	read, err := ReadTimeline("x.sh", []byte(predicted.comments()))
+	require.NoError(t, err)
+	return read
+}
+
+// asFiles returns what is read from the files that the script would have collected of a run.
+func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
+	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.written})
+	require.NoError(t, err)
+	var log strings.Builder
+	for _, id := range slices.Sorted(maps.Keys(r.marks)) {
+		fmt.Fprintln(&log, r.marks[id].at.Format(time.RFC3339Nano), id, strings.Join(r.marks[id].machines, " "))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.probes)) {
+		for _, s := range r.probes[name] {
+			fmt.Fprintf(&log, "%d.%06d probe %s %s %.6f\n", s.sent.Unix(), s.sent.Nanosecond()/1000, name,
+				map[bool]string{true: "ok", false: "failed"}[s.ok], s.took.Seconds())
+		}
+	}
+	o := NewObservation()
+	require.NoError(t, o.Read("events.json", events))
+	if withLog {
+		require.NoError(t, o.Read("probes.log", []byte(log.String())))
+	}
+	return o
+}
+
+func failed(r *Report) (rows []string) {
+	for _, row := range r.Entries {
+		if row.Failed {
+			rows = append(rows, oneLine(fmt.Sprint(row.Event, " ", row.Of, " ", row.Probe, " ", row.Figure, " ", row.Verdict)))
+		}
+	}
+	return rows
+}
+
+// falseAlarms compares each run with the timeline of all others, and returns what failed in each that did not pass.
+func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
+	for i, r := range runs {
+		report, err := Verify(expectedOf(t, slices.Delete(slices.Clone(runs), i, i+1)), asFiles(t, r, withLog), Hints{})
+		require.NoError(t, err)
+		if report.Verdict != runner.Pass {
+			alarms = append(alarms, failed(report))
+		}
+	}
+	return alarms
+}
+
+// TestFalseAlarms prints how often a timeline of the default number of seeds refuses one more run of ksim itself.
+func TestFalseAlarms(t *testing.T) {
+	if *measured == "" {
+		t.Skip("it takes about ten seconds for each of -scenarios")
+	}
+	for name := range strings.SplitSeq(*measured, ",") {
+		alarms := falseAlarms(t, record(t, builtin(t, name), 1, Seeds+1), true)
+		fmt.Printf("%s: %d of %d %q\n", name, len(alarms), Seeds+1, alarms)
+	}
+}
+
+// TestARunFitsTheTimelineUnlessASettingDiffers: the timeline of a few seeds accepts runs with other seeds, and refuses
+// those of a cluster with other settings, which it names.
+func TestARunFitsTheTimelineUnlessASettingDiffers(t *testing.T) {
+	thorough.Skip(t)
+	const text = `
+ksim: 1
+name: small
+duration: 2m
+params: {grace: 50s, tolerated: 20}
+cluster:
+  controlPlanes: 1
+  workers: 2
+  flags: {kube-controller-manager: {node-monitor-grace-period: "${grace}"}}
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 4
+      selector: {matchLabels: {app: web}}
+      template:
+        metadata: {labels: {app: web}}
+        spec:
+          tolerations: [{operator: Exists, effect: NoExecute, tolerationSeconds: ${tolerated}}]
+          containers: [{name: web, image: nginx}]
+traffic: [{name: writes, api: write}]
+steps: [{at: 10s, run: fault crash worker-1}]
+`
+	runs := record(t, parsed(t, text), 1, 16)
+	// Only the two runs at the ends of NodeNotReady's spread may lie outside that of the others.
+	assert.LessOrEqual(t, len(falseAlarms(t, runs, true)), 2)
+	assert.Empty(t, falseAlarms(t, runs, false))
+	for _, c := range []struct{ param, value, failed, reason string }{
+		{"grace", "25s", "NodeNotReady node/worker-1 early", "node-monitor-grace-period is between"},
+		{"tolerated", "30", "TaintManagerEviction workload/default/web late", "tolerationSeconds is about 3"},
+		{"tolerated", "300", "TaintManagerEviction workload/default/web missing", "tolerationSeconds is longer"},
+	} {
+		other := record(t, parsed(t, text, scenario.Param{Name: c.param, Value: c.value}), 100, 1)[0]
+		report, err := Verify(expectedOf(t, runs), asFiles(t, other, true), Hints{})
+		require.NoError(t, err)
+		require.Equal(t, runner.Fail, report.Verdict, c)
+		assert.Equal(t, c.failed, failed(report)[0])
+		first := slices.IndexFunc(report.Entries, func(r Row) bool { return r.Failed })
+		assert.Contains(t, report.Entries[first].Reason, c.reason)
+	}
+}
+
+func parsed(t *testing.T, text string, params ...scenario.Param) *scenario.Scenario {
+	s, err := scenario.Parse(scenario.Source{Name: "test.yaml", Data: []byte(text)}, params...)
+	require.NoError(t, err)
+	return s
+}

@@ -1,0 +1,238 @@
+package experiment
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"mvdan.cc/sh/v3/syntax"
+
+	"ksim/internal/scenario"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+var (
+	//go:embed script.sh
+	script string // never written to
+	//go:embed host.sh
+	hostScript string // never written to
+)
+
+// Write returns an experiment as a bash script, with the timeline in its comments. Its error lists everything that the
+// script cannot do.
+func Write(runs []*Recording, t *Timeline) (string, error) {
+	w := &writer{Recording: runs[0], timeline: t}
+	for _, r := range runs {
+		w.check(r)
+	}
+	document := w.script()
+	if w.refused != nil {
+		return "", errors.New("  " + strings.Join(w.refused, "\n  "))
+	}
+	return document, nil
+}
+
+// writer translates the first run.
+type writer struct {
+	*Recording
+	timeline *Timeline
+	refused  []string
+	caveats  []string // where the real fault differs from ksim's
+}
+
+func add(list *[]string, format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(*list, text) {
+		*list = append(*list, text)
+	}
+}
+
+func (w *writer) refuse(step int, format string, args ...any) {
+	add(&w.refused, "%s (%s): %s", stepID(step), oneLine(w.scenario.Steps[step].Name), fmt.Sprintf(format, args...))
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// check refuses what the script cannot do, and notes what it does differently.
+func (w *writer) check(r *Recording) {
+	for _, p := range r.result.Traffic {
+		if !observable(&p) {
+			add(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
+		}
+	}
+	for _, c := range r.commands {
+		if len(c.args) > 1 && c.args[0] == "wait" && !regexp.MustCompile(`^(%?\d+|-n)$`).MatchString(c.args[1]) {
+			w.refuse(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
+		}
+		if len(c.args) == 2 && c.args[0] == "ssh" {
+			w.refuse(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
+		}
+		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.Admin {
+			w.checkHost(c.step, c.args[1])
+		}
+		if c.fault == "" {
+			continue
+		}
+		f, ok := shell.ParseFault(c.args)
+		every := func(pattern string) bool {
+			return !slices.ContainsFunc(f.Targets, func(t string) bool { return !strings.Contains(t, pattern) })
+		}
+		switch {
+		case !ok:
+			w.refuse(c.step, "%s is not a valid fault", c.text)
+		case c.machine != spec.Admin:
+			w.refuse(c.step, "a fault can only be typed on admin, not on %s", c.machine)
+		case f.Verb == "lose-disk":
+			w.refuse(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
+		case f.Verb == "pause" && !every("@"):
+			w.refuse(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
+		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.Admin):
+			w.refuse(c.step, "fault slow-link would have to change the network of your workstation")
+		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
+			w.refuse(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
+		case f.Verb == "slow-disk":
+			add(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
+		case f.Verb == "reboot":
+			add(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
+				scenario.Duration(f.Length))
+		}
+	}
+}
+
+// checkHost refuses a word that the script's ssh would not find among the machines, such as the shared address.
+func (w *writer) checkHost(step int, name string) {
+	if !slices.ContainsFunc(w.scenario.Spec.Machines(), func(m spec.Machine) bool { return m.Name == name }) {
+		w.refuse(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
+	}
+}
+
+// header says what the document is, and where it differs from the scenario.
+func (w *writer) header() string {
+	text := fmt.Sprintf("An experiment for a real cluster, written by ksim from: %s\n", oneLine(w.timeline.Scenario))
+	for _, caveat := range w.caveats {
+		text += "Note: " + caveat + "\n"
+	}
+	return commented(text)
+}
+
+// quote writes a word for bash.
+func quote(word string) string {
+	quoted, _ := syntax.Quote(word, syntax.LangBash) // it fails only for a zero byte, which bash cannot have
+	return quoted
+}
+
+func inSeconds(d time.Duration) string { return fmt.Sprint(d.Seconds()) }
+
+// hereDocument writes a text that bash does not expand.
+func hereDocument(text string) string {
+	end := "KSIM"
+	for strings.Contains(text, end) {
+		end += "_"
+	}
+	return fmt.Sprintf("<<'%s'\n%s\n%s\n", end, strings.TrimRight(text, "\n"), end)
+}
+
+// hostFunction matches a function of host.sh.
+var hostFunction = regexp.MustCompile(`(?ms)^(\w+)\(\) \{.*?^\}\n`)
+
+func (w *writer) script() string {
+	machines := fmt.Sprintf("# %-14s %-14s %-6s %s", "in ksim", "real name", "zone", "roles")
+	for _, m := range w.scenario.Spec.Machines() {
+		roles := string(m.Role)
+		if m.Member && m.Role != spec.RoleEtcd {
+			roles += ",etcd"
+		}
+		if m.Zone == "" {
+			m.Zone = "-"
+		}
+		machines += fmt.Sprintf("\n%-16s %-14s %-6s %s", m.Name, m.Name, m.Zone, roles)
+	}
+	var functions []string
+	for _, m := range hostFunction.FindAllStringSubmatch(hostScript, -1) {
+		functions = append(functions, m[1])
+	}
+	var manifests []string
+	for _, m := range w.scenario.Bundle {
+		manifests = append(manifests, strings.TrimSpace(m.Text))
+	}
+	workloads := "workloads() {\n  cat " + hereDocument(strings.Join(manifests, "\n---\n")) + "}"
+	if manifests == nil {
+		workloads = `workloads() { echo "The scenario has no workloads to create." >&2; }`
+	}
+	own := w.steps() + w.probeLines() + workloads + "\n\n# ---- On the machines ----\n\n" + strings.TrimSpace(hostScript)
+	return strings.NewReplacer("{{header}}\n", w.header(), "{{timeline}}\n", w.timeline.comments(),
+		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(script)
+}
+
+// steps writes the steps as they stand in the scenario: bash runs them, and fault is one of its functions.
+func (w *writer) steps() string {
+	var functions, calls, plan strings.Builder
+	for _, machine := range slices.Sorted(maps.Keys(w.scenario.Files)) {
+		for _, name := range slices.Sorted(maps.Keys(w.scenario.Files[machine])) {
+			if machine != spec.Admin || path.Base(name) != name {
+				add(&w.refused, "files: %s on %s: the script writes files only into its own folder", name, machine)
+			}
+			fmt.Fprintf(&calls, "  renamed >%s %s", quote(name), hereDocument(w.scenario.Files[machine][name].Text))
+		}
+	}
+	for i, result := range w.result.Steps {
+		s := &w.scenario.Steps[i]
+		body, wanted := strings.TrimSpace(s.Run)+"\n", fmt.Sprint(s.Exit.Status)
+		switch {
+		case s.When != "":
+			w.refuse(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
+			return "" // later steps may not have begun
+		case s.Interrupt != nil:
+			w.refuse(i, "interrupt: has no counterpart in a script; use the command timeout")
+		case s.At != nil:
+			fmt.Fprintf(&calls, "  at %s\n", inSeconds(*s.At))
+		case s.After != nil:
+			fmt.Fprintf(&calls, "  sleep %s\n", inSeconds(*s.After))
+		}
+		fmt.Fprintf(&plan, "%6s  %s\n", scenario.Clock(result.T.Round(time.Second)),
+			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
+		if s.On != "" && s.On != spec.Admin {
+			w.checkHost(i, s.On)
+			body = fmt.Sprintf("ssh %s \"$(cat %s)\"\n", s.On, hereDocument(body))
+		}
+		if s.Exit.Any {
+			wanted = "any"
+		}
+		fmt.Fprintf(&functions, "step_%d() {\n%s}\n\n", i+1, body)
+		fmt.Fprintf(&calls, "  %sstep %d %s %s\n", map[bool]string{true: "background "}[s.Background], i+1,
+			quote(oneLine(s.Name)), wanted)
+	}
+	return fmt.Sprintf("%ssteps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", &functions, &calls,
+		inSeconds(time.Duration(w.result.Duration)), hereDocument(plan.String()))
+}
+
+func (w *writer) probeLines() string {
+	text := ""
+	for i, p := range w.result.Traffic {
+		if !observable(&p) {
+			continue
+		}
+		timeout := inSeconds(w.scenario.Traffic[i].Within())
+		ask := fmt.Sprintf("ask_%s %s", p.API, timeout)
+		if p.Service != "" {
+			service := p.Service
+			if !strings.Contains(service, "/") {
+				service = "default/" + service
+			}
+			service = strings.NewReplacer("/", " ", ":", " ").Replace(service)
+			ask = fmt.Sprintf(`ask_url %s "$(service_url %s)"`, timeout, service)
+		}
+		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, quote(p.Name), inSeconds(p.Every), ask)
+	}
+	if text == "" {
+		return "probes() { :; }\n\n"
+	}
+	const advice = "# If a probe's machine cannot reach the address of a Service, enter another URL.\n"
+	return advice + "probes() {\n" + text + "}\n\n"
+}

@@ -1,0 +1,237 @@
+package experiment
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// Timeline is what a real cluster is expected to show. People may edit it, or write one.
+type Timeline struct {
+	Format     int                      `yaml:"timeline" must:"be there"`
+	Scenario   string                   `yaml:"scenario"`
+	Kubernetes string                   `yaml:"kubernetes"`
+	Seeds      int                      `yaml:"seeds"`
+	Settings   map[string]time.Duration `yaml:"settings"` // of the simulated cluster, to explain differences
+	Machines   []string                 `yaml:"machines"`
+	Workloads  []string                 `yaml:"workloads"` // namespace/name; events of other workloads are ignored
+	Steps      []Step                   `yaml:"steps" must:"be there"`
+	Never      []Never                  `yaml:"never"`
+	Ends       *time.Duration           `yaml:"ends"` // since the first step; later events are ignored
+}
+
+// Step is a fault, or a step of the scenario that changes the cluster, with what follows until the next one.
+type Step struct {
+	ID        string         `yaml:"id" must:"be there"` // as in the log: fault 1, step 3
+	Run       string         `yaml:"run"`
+	At        time.Duration  `yaml:"at"`        // since the first step; it counts only if no log has the step
+	Tolerance time.Duration  `yaml:"tolerance"` // of At
+	Probed    *time.Duration `yaml:"probed"`    // for how long probes count; nil: until the next step
+	Expect    []Entry        `yaml:"expect"`
+}
+
+// Entry is the first event of a kind after a step, or a figure of a probe.
+type Entry struct {
+	ID        string         `yaml:"id"`
+	Event     string         `yaml:"event"`
+	Of        string         `yaml:"of"`
+	After     string         `yaml:"after"` // the entry that In counts from; "": the step
+	In        *time.Duration `yaml:"in"`    // nil: at any time
+	Probe     string         `yaml:"probe"`
+	Figure    string         `yaml:"figure" oneof:"longestOutage|lastFailure|p50Rise|p90Rise"`
+	Is        *time.Duration `yaml:"is"`
+	Tolerance *time.Duration `yaml:"tolerance"`
+	Optional  bool           `yaml:"optional"`
+}
+
+// Never is an event that must not happen, except where an entry expects it.
+type Never struct {
+	Event string `yaml:"event" must:"be there"`
+	Of    string `yaml:"of"` // "": of anything
+}
+
+// These lines enclose the timeline in the comments of a script or of manifests.
+const (
+	timelineBegins = "# ---- expected timeline ----"
+	timelineEnds   = "# ---- end of the expected timeline ----"
+)
+
+var subject = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|target of fault \d+)$`)
+
+// ReadTimeline reads the timeline in the comments of an experiment, or a YAML file that has nothing else.
+func ReadTimeline(file string, data []byte) (*Timeline, error) {
+	text, embedded := uncommented(string(data))
+	if !embedded && !regexp.MustCompile(`\btimeline"?:`).MatchString(text) {
+		return nil, fmt.Errorf("%s has no expected timeline; want what ksim run --experiment has written, or a YAML "+
+			"file that begins with timeline: 1", file)
+	}
+	problems := &source.Problems{File: file, Wanted: "a timeline"}
+	t, d := &Timeline{}, source.NewDecoder(problems)
+	if root := source.Parse([]byte(text), problems); root != nil {
+		d.Decode(root, t)
+	}
+	if problems.Err() == nil {
+		t.check(d)
+	}
+	return t, problems.Err()
+}
+
+// uncommented returns the timeline in a document's comments, with each word in its old line and column.
+func uncommented(document string) (text string, found bool) {
+	var b strings.Builder
+	inside := false
+	for line := range strings.Lines(document) {
+		switch mark := strings.TrimSpace(line); {
+		case mark == timelineBegins || mark == timelineEnds:
+			inside, found = mark == timelineBegins, true
+			line = "\n"
+		case inside:
+			line = strings.Replace(line, "#", " ", 1)
+		default:
+			line = "\n"
+		}
+		b.WriteString(line)
+	}
+	if !found {
+		return document, false
+	}
+	return b.String(), true
+}
+
+// check reports what the types cannot.
+func (t *Timeline) check(d *source.Decoder) {
+	refuse := func(wrong bool, at any, format string, args ...any) {
+		if wrong {
+			d.Problems.At(d.Place(at), format, args...)
+		}
+	}
+	checkEvent := func(event, of *string) {
+		refuse(kindOf(*event) < 0, event, "event: unknown event %q%s; allowed: %s", *event,
+			source.Suggest(*event, kindNames()), strings.Join(kindNames(), ", "))
+		refuse(*of != "" && !subject.MatchString(*of), of,
+			"of: %q, want node/NAME, lease/NAME, workload/NAMESPACE/NAME or target of fault N", *of)
+	}
+	refuse(t.Format != 1, &t.Format, "timeline: %d, want 1", t.Format)
+	refuse(len(t.Steps) == 0, &t.Steps, "steps: none, want at least one")
+	var steps, ids []string
+	for i := range t.Steps {
+		s := &t.Steps[i]
+		refuse(slices.Contains(steps, s.ID), &s.ID, "id: another step is called %q, too", s.ID)
+		refuse(i == 0 && s.At != 0, &s.At, "at: the first step is time zero; want 0s")
+		refuse(i > 0 && s.At <= t.Steps[max(i-1, 0)].At, s, "at: want a later time than that of the step before")
+		steps = append(steps, s.ID)
+		for j := range s.Expect {
+			if e := &s.Expect[j]; e.ID != "" && e.Event != "" {
+				refuse(slices.Contains(ids, e.ID), &e.ID, "id: another entry is called %q, too", e.ID)
+				ids = append(ids, e.ID)
+			}
+		}
+	}
+	for _, e := range t.entries() {
+		event := e.Event != "" && e.Of != "" && e.Probe == "" && e.Figure == "" && e.Is == nil
+		probe := e.Probe != "" && e.Figure != "" && e.Is != nil && e.Event+e.Of+e.After == "" && e.In == nil
+		refuse(!event && !probe, e, "want either {event, of, after, in, tolerance} or {probe, figure, is, tolerance}")
+		if event {
+			checkEvent(&e.Event, &e.Of)
+		}
+		refuse((e.In != nil || e.Is != nil) != (e.Tolerance != nil), e, "a time and its tolerance belong together")
+		refuse(e.After != "" && (e.After == e.ID || !slices.Contains(ids, e.After)), &e.After,
+			"after: no other event has the id %q", e.After)
+	}
+	for i := range t.Never {
+		checkEvent(&t.Never[i].Event, &t.Never[i].Of)
+	}
+	for i, name := range t.Workloads {
+		refuse(!subject.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)
+	}
+}
+
+// entries returns the entries of all steps.
+func (t *Timeline) entries() (all []*Entry) {
+	for i := range t.Steps {
+		for j := range t.Steps[i].Expect {
+			all = append(all, &t.Steps[i].Expect[j])
+		}
+	}
+	return all
+}
+
+const legend = `
+# An entry is the first such event after its step. "in" counts from the entry that "after" names, or else from
+# the step. Each tolerance is half the spread over %d seeds, rounded up to 100ms, plus the resolution of the
+# measurement: 1s for the timestamps of events, a probe's interval for its outages, 100ms for its percentiles.
+# Optional events came with some seeds only; Starting is always optional, and has no time.
+# The events under "never" must not happen, except as an entry expects them. You may edit all of this.
+`
+
+// comments returns the timeline as a block of comments.
+func (t *Timeline) comments() string {
+	var b strings.Builder
+	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	fmt.Fprintf(&b, legend[1:], t.Seeds)
+	say("timeline: %d\nscenario: %q\nkubernetes: %s\nseeds: %d", t.Format, t.Scenario, t.Kubernetes, t.Seeds)
+	var settings []any
+	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
+		settings = append(settings, name, t.Settings[name])
+	}
+	say("settings: %s\nmachines: [%s]", flow(settings...), strings.Join(t.Machines, ", "))
+	say("workloads: [%s]\nsteps:", strings.Join(t.Workloads, ", "))
+	for _, s := range t.Steps {
+		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Run), scenario.Duration(s.At))
+		if s.Tolerance > 0 {
+			say("    tolerance: %s", scenario.Duration(s.Tolerance))
+		}
+		if s.Probed != nil {
+			say("    probed: %s", scenario.Duration(*s.Probed))
+		}
+		if len(s.Expect) > 0 {
+			say("    expect:")
+		}
+		for _, e := range s.Expect {
+			say("      - %s", flow("id", e.ID, "event", e.Event, "of", e.Of, "after", e.After, "in", e.In, "probe",
+				e.Probe, "figure", e.Figure, "is", e.Is, "tolerance", e.Tolerance, "optional", e.Optional))
+		}
+	}
+	say("never:")
+	for _, n := range t.Never {
+		say("  - %s", flow("event", n.Event, "of", n.Of))
+	}
+	say("ends: %s", scenario.Duration(*t.Ends))
+	return timelineBegins + "\n" + commented(b.String()) + timelineEnds + "\n"
+}
+
+// flow writes keys and their values as a YAML map in one line. It leaves out what is not set.
+func flow(pairs ...any) string {
+	var fields []string
+	for pair := range slices.Chunk(pairs, 2) {
+		value := pair[1]
+		if d, is := value.(*time.Duration); is {
+			if value = ""; d != nil {
+				value = *d
+			}
+		}
+		if d, is := value.(time.Duration); is {
+			value = scenario.Duration(d)
+		}
+		if value != "" && value != false {
+			fields = append(fields, fmt.Sprintf("%s: %v", pair[0], value))
+		}
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
+}
+
+// commented turns each line into a comment of bash or YAML.
+func commented(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(strings.TrimSpace("# "+line) + "\n")
+	}
+	return b.String()
+}

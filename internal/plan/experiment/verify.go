@@ -1,0 +1,449 @@
+package experiment
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// Hints are what the user knows beyond the files.
+type Hints struct {
+	Start    time.Time         // of the first step; zero: not known
+	Until    *time.Duration    // since then; later steps and events are left out
+	Machines map[string]string // the timeline's names by the real ones
+}
+
+// Report is how an observation compares with a timeline. Its JSON is the interface of ksim verify -o json.
+type Report struct {
+	Scenario   string    `json:"scenario"`
+	Verdict    string    `json:"verdict"` // pass or fail
+	TimeZero   time.Time `json:"timeZero,omitzero"`
+	FoundBy    string    `json:"timeZeroFrom"`
+	Entries    []Row     `json:"entries"`
+	Unexpected []Row     `json:"unexpected"`
+	Notes      []string  `json:"notes"`
+}
+
+// Row is an entry of the timeline with what was observed, or an event that no entry expects.
+type Row struct {
+	Step      string          `json:"step,omitempty"` // "": the entry is one of never
+	ID        string          `json:"id,omitempty"`
+	Event     string          `json:"event,omitempty"`
+	Of        string          `json:"of,omitempty"`
+	Probe     string          `json:"probe,omitempty"`
+	Figure    string          `json:"figure,omitempty"`
+	After     string          `json:"after,omitempty"`
+	Expected  *runner.Seconds `json:"expected,omitempty"`
+	Tolerance *runner.Seconds `json:"tolerance,omitempty"`
+	Optional  bool            `json:"optional,omitempty"`
+	Observed  *runner.Seconds `json:"observed,omitempty"`
+	Verdict   string          `json:"verdict"`
+	Failed    bool            `json:"failed"`
+	Reason    string          `json:"reason,omitempty"` // the likely one for a failure, or why it is not checked
+}
+
+// The verdicts of a row.
+const (
+	AsExpected = "as expected"
+	NotChecked = "not checked"
+	missing    = "missing"
+	absent     = "absent" // and optional
+	early      = "early"
+	late       = "late"
+	tooLow     = "too low"
+	tooHigh    = "too high"
+	forbidden  = "happened"
+	harmless   = "not predicted" // and not forbidden
+)
+
+// comparison is a Report while it is made, for one time zero.
+type comparison struct {
+	Report
+	*Timeline
+	seen   *Observation
+	names  names
+	phases []phase
+	end    time.Time
+	firsts map[key]time.Time    // those that no entry has claimed
+	found  map[*Entry]time.Time // when its event happened
+	unsure map[*Entry]bool      // the API has merged its event into a count
+	origin *Entry               // that time zero was computed from
+}
+
+// Verify compares an observation with a timeline. An error means that the two cannot be compared.
+func Verify(t *Timeline, o *Observation, hints Hints) (*Report, error) {
+	for _, real := range slices.Sorted(maps.Keys(hints.Machines)) {
+		name := hints.Machines[real]
+		about := func(e *Entry) bool { return e.Of == nodeCalled(name) }
+		if !slices.Contains(t.Machines, name) && !slices.ContainsFunc(t.entries(), about) {
+			return nil, fmt.Errorf("--machine: the timeline has no machine %q; there are: %s", name,
+				strings.Join(t.Machines, ", "))
+		}
+	}
+	c, err := findZero(t, o, hints)
+	if err != nil {
+		return nil, err
+	}
+	empty := len(o.events) == 0 // then the absence of a forbidden or optional event proves nothing
+	checked := func(r Row) bool { return r.Verdict != NotChecked && (!empty || r.Step != "" && r.Verdict != absent) }
+	if !slices.ContainsFunc(c.Entries, checked) {
+		return nil, errors.New("nothing can be checked: the files have no events, and none of the timeline's probes")
+	}
+	if empty && o.hasEvents {
+		c.Notes = append(c.Notes, "The files have none of the events that a timeline can name. Check that they were "+
+			"collected from all namespaces, and within an hour: the API server deletes older events.")
+	}
+	var last time.Time
+	for _, s := range o.events {
+		last = later(last, s.times[len(s.times)-1])
+	}
+	if gap := c.TimeZero.Sub(last); !empty && gap > resolution {
+		add(&c.Notes, "The last event that a timeline can name is %s older than time zero. Check the time zone of "+
+			"time zero, and that the events were collected after the experiment.", scenario.Duration(gap.Round(resolution)))
+	}
+	return &c.Report, nil
+}
+
+// findZero compares with the time zero that the user or a log gives. Without one, it takes the first entry whose event
+// was observed as having come at the expected time. Of several such events it takes the one that fits best.
+func findZero(t *Timeline, o *Observation, hints Hints) (*comparison, error) {
+	if !hints.Start.IsZero() {
+		return compare(t, o, hints, phase{at: hints.Start}, nil).by("--start"), nil
+	}
+	for _, s := range t.Steps {
+		if m := o.marks[s.ID]; m != nil {
+			return compare(t, o, hints, phase{m.at.Add(-s.At), s.Tolerance}, nil).by("%s in %s", s.ID, m.from), nil
+		}
+	}
+	var best *comparison
+	n, _ := namesFor(t, o, hints, time.Time{})
+	last, required := time.Time{}, false
+	for _, s := range t.Steps {
+		for i := range s.Expect {
+			e := &s.Expect[i]
+			if e.In == nil || e.After != "" || e.Optional || best != nil {
+				continue
+			}
+			required = true
+			for _, events := range o.events {
+				for _, at := range events.times {
+					if last = later(last, at); events.kind != e.Event || n.subjectOf(events.object) != e.Of {
+						continue
+					}
+					c := compare(t, o, hints, phase{at.Add(-*e.In - s.At), *e.Tolerance + s.Tolerance}, e)
+					if best == nil || cmp.Or(c.failures()-best.failures(), best.TimeZero.Compare(c.TimeZero)) < 0 {
+						best = c.by("the first matching event, %s of %s. No log or --start gave it, so the time of that event "+
+							"is not checked, and its tolerance is added to the times that count from a step", e.Event, e.Of)
+					}
+				}
+			}
+		}
+	}
+	switch {
+	case best != nil:
+		return best, nil
+	case required && o.hasEvents:
+		c := compare(t, o, hints, phase{at: last.Add(together)}, nil)
+		c.TimeZero = time.Time{}
+		return c.by("no log or --start gave it, and none of the expected events happened"), nil
+	}
+	return nil, errors.New("cannot find time zero: no log has the first step, and no expected event can stand in " +
+		"for it; give the time of the first step with --start")
+}
+
+func (c *comparison) by(format string, args ...any) *comparison {
+	c.FoundBy = fmt.Sprintf(format, args...)
+	return c
+}
+
+func (c *comparison) failures() (n int) {
+	for _, row := range slices.Concat(c.Entries, c.Unexpected) {
+		if row.Failed {
+			n++
+		}
+	}
+	return n
+}
+
+func nodeCalled(name string) string {
+	if strings.HasPrefix(name, "target of ") {
+		return name
+	}
+	return "node/" + name
+}
+
+// namesFor finds out which real node is which of the timeline. If nothing says so for a node that an entry is about, it
+// takes the first unknown node with that entry's event, and returns a note.
+func namesFor(t *Timeline, o *Observation, hints Hints, zero time.Time) (n names, notes []string) {
+	n = names{nodes: map[string]string{}, workloads: slices.Clone(t.Workloads)}
+	settled, targets := map[string]bool{}, map[string]bool{}
+	for _, given := range []map[string]string{o.machines, hints.Machines} {
+		for real, name := range given { // any order: into maps
+			n.nodes[real], settled[nodeCalled(name)] = nodeCalled(name), true
+		}
+	}
+	for _, s := range o.events {
+		settled[n.subjectOf(s.object)] = true
+	}
+	var subjects []string
+	for _, never := range t.Never {
+		subjects = append(subjects, never.Of)
+	}
+	for _, e := range t.entries() {
+		subjects = append(subjects, e.Of)
+	}
+	for _, of := range subjects {
+		if workload, is := strings.CutPrefix(of, "workload/"); is {
+			n.workloads = append(n.workloads, workload)
+		}
+		if m := o.marks[strings.TrimPrefix(of, "target of ")]; m != nil {
+			for _, real := range m.machines {
+				if !targets[real] {
+					n.nodes[real], settled[of], targets[real] = of, true, true
+				}
+			}
+		}
+	}
+	events := slices.Clone(o.events)
+	slices.SortStableFunc(events, func(a, b *series) int { return a.times[0].Compare(b.times[0]) })
+	for _, e := range t.entries() {
+		target := strings.HasPrefix(e.Of, "target of ")
+		for _, s := range events {
+			real := s.object.Name
+			free := n.nodes[real] == "" && !slices.Contains(t.Machines, real) ||
+				target && !slices.Contains(subjects, n.subjectOf(s.object))
+			if (target || strings.HasPrefix(e.Of, "node/")) && !settled[e.Of] && s.object.Kind == "Node" && free &&
+				s.kind == e.Event && !s.times[len(s.times)-1].Before(zero) {
+				n.nodes[real], settled[e.Of] = e.Of, true
+				notes = append(notes, fmt.Sprintf("%s is taken to be %s, the first other node with the event %s. "+
+					"If it is not, say which it is with --machine.", e.Of, real, e.Event))
+			}
+		}
+	}
+	return n, notes
+}
+
+func compare(t *Timeline, o *Observation, hints Hints, zero phase, origin *Entry) *comparison {
+	c := &comparison{Timeline: t, seen: o, origin: origin, found: map[*Entry]time.Time{}, unsure: map[*Entry]bool{},
+		Report: Report{Scenario: t.Scenario, Verdict: runner.Pass, TimeZero: zero.at, Entries: []Row{},
+			Unexpected: []Row{}, Notes: []string{}}}
+	c.end = zero.at.Add(min(*cmp.Or(t.Ends, new(scenario.MaxLength)), *cmp.Or(hints.Until, new(scenario.MaxLength))))
+	for i, s := range t.Steps {
+		p := phase{zero.at.Add(s.At), zero.slack + s.Tolerance}
+		if m := o.marks[s.ID]; m != nil && (i > 0 || hints.Start.IsZero()) {
+			p = phase{at: m.at}
+		}
+		if i == 0 || hints.Until == nil || p.at.Before(c.end) {
+			c.phases = append(c.phases, p)
+		}
+	}
+	var notes []string
+	c.names, notes = namesFor(t, o, hints, zero.at.Add(-zero.slack-resolution))
+	c.Notes = append(c.Notes, notes...)
+	c.firsts = o.firsts(c.names, c.phases, c.end)
+	c.claim()
+	for step := range c.phases {
+		for i := range t.Steps[step].Expect {
+			c.Entries = append(c.Entries, c.judge(step, &t.Steps[step].Expect[i], hints.Until != nil))
+		}
+	}
+	c.judgeTheRest()
+	if c.failures() > 0 {
+		c.Verdict = runner.Fail
+	}
+	return c
+}
+
+// claim gives each entry its event. An event that falls just into the time of the next or the previous step, where no
+// entry expects it, still belongs to its entry.
+func (c *comparison) claim() {
+	for _, shift := range []int{0, 1, -1} {
+		for step := range c.phases {
+			for i := range c.Steps[step].Expect {
+				e := &c.Steps[step].Expect[i]
+				k := key{step + shift, e.Event, e.Of}
+				_, has := c.found[e]
+				if at, happened := c.firsts[k]; happened && !has && (shift == 0 || !e.Optional) {
+					c.found[e] = at
+					delete(c.firsts, k)
+				}
+				began := c.phases[step].at
+				c.unsure[e] = slices.ContainsFunc(c.seen.events, func(s *series) bool {
+					return s.kind == e.Event && s.count > len(s.times) && s.times[0].Before(began.Add(-resolution)) &&
+						s.times[len(s.times)-1].After(began) && c.names.subjectOf(s.object) == e.Of
+				})
+			}
+		}
+	}
+}
+
+func seconds(d *time.Duration) *runner.Seconds { return (*runner.Seconds)(d) }
+
+// judge compares one entry. If the user has cut the observation short, what is due later is not missing.
+func (c *comparison) judge(step int, e *Entry, cut bool) Row {
+	row := Row{Step: c.Steps[step].ID, ID: e.ID, Event: e.Event, Of: e.Of, Probe: e.Probe, Figure: e.Figure,
+		After: e.After, Expected: seconds(cmp.Or(e.In, e.Is)), Tolerance: seconds(e.Tolerance), Optional: e.Optional,
+		Verdict: NotChecked}
+	if e.Probe != "" {
+		return c.judgeProbe(step, e, row, cut)
+	}
+	at, happened := c.found[e]
+	from, cause := c.phases[step], c.entry(e.After)
+	caused, known := c.found[cause]
+	if cause != nil {
+		from = phase{at: caused}
+	}
+	switch {
+	case !c.seen.hasEvents:
+		row.Reason = "no file has events"
+	case c.unsure[e] || c.unsure[cause]:
+		row.Reason = "a list of events has only the first and the last of several equal ones; collect them with --watch"
+	case !happened && e.Optional:
+		row.Verdict = absent
+	case !happened && cut && c.due(step, e, 0).After(c.end):
+		row.Reason = "it is due after --until"
+	case !happened:
+		row.Verdict, row.Failed, row.Reason = missing, true, kinds[kindOf(e.Event)].missing
+		if cause != nil && !known {
+			row.Reason = ""
+		} else if e.Event == notReady && cause != nil && cause.Event == notReady {
+			row.Reason = "no pod of this workload ran on the node"
+		}
+	case cause != nil && !known:
+		row.Reason = "it happened, but the event that it is counted from did not"
+	case e == c.origin:
+		row.Reason = "time zero is computed from it"
+	default:
+		row.Observed, row.Verdict = seconds(new(at.Sub(from.at))), AsExpected
+		if e.In != nil {
+			row.measure(from.slack, early, late)
+		}
+		if row.Failed {
+			row.Reason = c.explain(e, cause, row)
+		}
+	}
+	return row
+}
+
+// entry returns the one with that id; nil for "".
+func (c *comparison) entry(id string) *Entry {
+	for _, e := range c.entries() {
+		if e.ID == id && id != "" {
+			return e
+		}
+	}
+	return nil
+}
+
+// due returns the latest time at which an entry's event is expected.
+func (c *comparison) due(step int, e *Entry, depth int) time.Time {
+	from := c.phases[step].at.Add(c.phases[step].slack)
+	if cause := c.entry(e.After); cause != nil && depth < len(kinds) { // an edited timeline may have a circle
+		if from = c.found[cause]; from.IsZero() {
+			from = c.due(step, cause, depth+1)
+		}
+	}
+	if e.In == nil {
+		return from
+	}
+	return from.Add(*e.In + *e.Tolerance)
+}
+
+// measure compares the observed value with the window, which is wider if the time of the step is not known exactly.
+func (r *Row) measure(slack time.Duration, below, above string) {
+	r.Tolerance, r.Verdict = new(*r.Tolerance+runner.Seconds(slack)), AsExpected
+	if *r.Observed < *r.Expected-*r.Tolerance {
+		r.Verdict, r.Failed = below, true
+	} else if *r.Observed > *r.Expected+*r.Tolerance {
+		r.Verdict, r.Failed = above, true
+	}
+}
+
+func (c *comparison) judgeProbe(step int, e *Entry, row Row, cut bool) Row {
+	p, to := c.phases[step], c.end
+	if probed := c.Steps[step].Probed; probed != nil {
+		to = p.at.Add(*probed)
+	} else if step+1 < len(c.phases) {
+		to = c.phases[step+1].at
+	}
+	figures := c.seen.figures(e.Probe, c.phases[0].at, p.at, to)
+	value, measured := figures[e.Figure]
+	switch {
+	case cut && to.After(c.end):
+		row.Reason = "it is measured until after --until"
+	case figures == nil:
+		row.Reason = "no log has requests of the probe after the step"
+	case !measured:
+		row.Verdict, row.Failed, row.Reason = missing, !e.Optional, "no request was answered"
+	default:
+		if row.Observed = seconds(&value); e.Figure == p50Rise || e.Figure == p90Rise {
+			p.slack = 0
+		}
+		row.measure(p.slack, tooLow, tooHigh)
+		half := p.at.Add(to.Sub(p.at) / 2)
+		if c.Steps[step].Probed != nil && c.seen.figures(e.Probe, p.at, half, to) == nil {
+			add(&c.Notes, "The log of the probe %s covers less than half of the time after %s.", e.Probe, row.Step)
+		}
+	}
+	return row
+}
+
+// judgeTheRest lists the events that no entry has claimed, and judges the entries of never by them.
+func (c *comparison) judgeTheRest() {
+	rest := slices.SortedFunc(maps.Keys(c.firsts), func(a, b key) int {
+		return cmp.Or(c.firsts[a].Compare(c.firsts[b]), cmp.Compare(a.event, b.event), cmp.Compare(a.of, b.of))
+	})
+	forbids := func(n Never, k key) bool { return n.Event == k.event && (n.Of == "" || n.Of == k.of) }
+	for _, n := range c.Never {
+		row := Row{Event: n.Event, Of: n.Of, Verdict: AsExpected}
+		if !c.seen.hasEvents {
+			row.Verdict, row.Reason = NotChecked, "no file has events"
+		} else if slices.ContainsFunc(rest, func(k key) bool { return forbids(n, k) }) {
+			row.Verdict, row.Failed, row.Reason = forbidden, true, kinds[kindOf(n.Event)].unexpected
+		}
+		c.Entries = append(c.Entries, row)
+	}
+	for _, k := range rest {
+		row := Row{Step: c.Steps[k.step].ID, Event: k.event, Of: k.of, Verdict: harmless,
+			Observed: seconds(new(c.firsts[k].Sub(c.phases[k.step].at)))}
+		if slices.ContainsFunc(c.Never, func(n Never) bool { return forbids(n, k) }) {
+			row.Verdict, row.Failed = forbidden, true
+		}
+		c.Unexpected = append(c.Unexpected, row)
+	}
+}
+
+// explain names the setting that would explain why an event came early or late, with the values that would fit.
+func (c *comparison) explain(e, cause *Entry, row Row) string {
+	observed, tolerance := time.Duration(*row.Observed), time.Duration(*row.Tolerance)
+	setting := ""
+	switch {
+	case e.Event == eviction && cause != nil && cause.Event == notReady:
+		return fmt.Sprintf("the pods' tolerationSeconds is about %.0f, where the scenario leads to %.0f; the default comes "+
+			"from kube-apiserver's default-unreachable-toleration-seconds", observed.Seconds(), e.In.Seconds())
+	case e.Event == notReady && (cause == nil || cause.Event == election):
+		setting = gracePeriod
+	case e.Event == election && cause == nil:
+		setting = leaseDuration
+	default:
+		return ""
+	}
+	assumed, known := c.Settings[setting]
+	fits := assumed + observed - *e.In
+	if !known || fits+tolerance <= 0 {
+		return setting + " may differ from what the timeline assumes"
+	}
+	text := fmt.Sprintf("%s is between %.1fs and %.1fs, not %s as in the scenario", setting,
+		max(fits-tolerance, 0).Seconds(), (fits + tolerance).Seconds(), scenario.Duration(assumed))
+	if setting == gracePeriod {
+		text += "; its default is 40s up to v1.31, and 50s since v1.32"
+	}
+	return text
+}

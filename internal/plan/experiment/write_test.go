@@ -1,0 +1,171 @@
+package experiment
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/thorough"
+	"ksim/sim/shell"
+)
+
+func written(t *testing.T, scenario string) (string, error) {
+	runs := record(t, parsed(t, scenario), 1, 1)
+	timeline, err := Predict("test", runs)
+	require.NoError(t, err)
+	return Write(runs, timeline)
+}
+
+func everyFault(t *testing.T) string {
+	text, err := os.ReadFile("testdata/every-fault.yaml")
+	require.NoError(t, err)
+	return string(text)
+}
+
+// TestEveryVerbIsTried: a new verb of fault needs a translation or a refusal, and a place in these tests.
+func TestEveryVerbIsTried(t *testing.T) {
+	for line := range strings.Lines(shell.FaultList()) {
+		if words := strings.Fields(line); words[0] == "fault" && words[1] != "lose-disk" {
+			assert.Contains(t, everyFault(t), "fault "+words[1]+" ")
+		}
+	}
+}
+
+// stubs stand in for ssh and kubectl. They only note their calls: ssh never runs what it is sent.
+var stubs = map[string]string{
+	"ssh": `while [ "$1" = -o ]; do shift 2; done
+case "$*" in
+*boot_id) grep -c "$1 .*reset_host" "$CALLS"; true ;;
+*"bash -s") call=$(tail -n 1); echo "$1 ${call#*TAG=}" >>"$CALLS"; [[ $call != *etcd_leads* || $1 = cp-2 ]] ;;
+*) echo "$*" >>"$CALLS" ;;
+esac`,
+	"kubectl": `case "$*" in
+"config current-context") echo lab ;;
+*--watch) exec sleep 60 ;;
+"get events"*) echo '{"kind": "List", "items": []}' ;;
+*nodeName*) echo node-b ;;
+*holderIdentity*) echo cp-3_1234 ;;
+"apply -f -") cat >>"$CALLS" ;;
+drain*) echo "kubectl $*" >>"$CALLS" ;;
+esac`,
+}
+
+// runScript runs a script in which the workers are called node-a and node-b. Its PATH has only the stubs and harmless
+// tools. It returns the calls of the stubs, and the script's folder.
+func runScript(t *testing.T, script, argument, answer string) (calls, folder string, err error) {
+	bash, err := exec.LookPath("bash")
+	if err != nil || exec.Command(bash, "-c", `test -n "$EPOCHREALTIME" && command -v timeout`).Run() != nil {
+		t.Skip("it needs bash 5 and GNU's core utilities")
+	}
+	folder = t.TempDir()
+	for name, text := range stubs { // any order: files
+		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte("#!"+bash+"\n"+text+"\n"), 0o755))
+	}
+	for tool := range strings.FieldsSeq("awk bash cat comm cp date grep ls mkdir mktemp realpath rm sed sleep tail tee " +
+		"timeout touch wc") {
+		path, err := exec.LookPath(tool)
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(path, filepath.Join(folder, tool)))
+	}
+	script = strings.NewReplacer("worker-1         worker-1", "worker-1 node-a", "worker-2         worker-2",
+		"worker-2 node-b").Replace(script)
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "x.sh"), []byte(script), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "calls"), nil, 0o644))
+	run := exec.Command(bash, "x.sh", argument)
+	run.Dir, run.Env = folder, []string{"PATH=" + folder, "CALLS=" + folder + "/calls"}
+	run.Stdin = strings.NewReader(answer)
+	said, err := run.CombinedOutput()
+	t.Log(string(said))
+	noted, _ := os.ReadFile(filepath.Join(folder, "calls"))
+	return string(noted), folder, err
+}
+
+func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
+	thorough.Skip(t)
+	t.Parallel()
+	script, err := written(t, everyFault(t))
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "yes\n")
+	require.Error(t, err)
+	require.Empty(t, calls, "nothing happens without the cluster's name")
+	calls, _, err = runScript(t, script, "setup", "")
+	require.NoError(t, err)
+	assert.Contains(t, calls, "kubernetes.io/hostname: node-b")
+
+	calls, folder, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	for _, call := range []string{"node-b -; kill_pod default db", "node-b -; signal KILL kubelet",
+		"cp-2 pause; pause_program kube-scheduler 90.000", "cp-1 fault-cp-2; delay_link cp-2 200000 50000",
+		"cp-2 fault-cp-1; delay_link cp-1 200000 50000", "cp-1 fault-cp-3; drop_link cp-3 both 0.2",
+		"cp-3 fault-admin; drop_link admin in", "node-a fault-cp-3; drop_link cp-3 out",
+		"node-b fault-lb-1; reject_link lb-1 both", "cp-3 fault; slow_disk 500000", "node-b fault; fill_disk",
+		"node-a fault; skew_clock -30.000", "node-b fault; isolate_host", "node-a power; isolate_host",
+		"lb-1 -; { sleep 1; systemctl reboot", "cp-3 -; undo 'fault*'", "cp-1 -; undo fault-cp-3",
+		"node-a power; reset_host", "node-b -; undo '*'",
+	} {
+		assert.Contains(t, calls, "\n"+call)
+	}
+	assert.Equal(t, 1, strings.Count(calls, "reset_host"), "fault start leaves the machines alone that are on")
+	seen := NewObservation()
+	for _, file := range []string{"events.json", "probes.log"} {
+		data, err := os.ReadFile(filepath.Join(folder, "ksim-observed", file))
+		require.NoError(t, err)
+		require.NoError(t, seen.Read(file, data))
+	}
+	assert.Equal(t, "worker-1", seen.machines["node-a"])
+	assert.Equal(t, []string{"node-a"}, seen.marks["fault 12"].machines)
+	assert.NotEmpty(t, seen.probes["reads"])
+}
+
+func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
+	t.Parallel()
+	script, err := written(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
+  {at: 0s, run: "fault kill etcd@holder/kube-scheduler; fault crash etcd/leader"},
+  {on: worker-2, run: "systemctl stop kubelet", background: true},
+  {run: "kubectl drain worker-1 --timeout 1s", exit: any}]}`)
+	require.NoError(t, err)
+	calls, _, err := runScript(t, script, "run", "lab\n")
+	require.NoError(t, err)
+	for _, call := range []string{"cp-3 -; signal KILL etcd", "cp-2 power; isolate_host",
+		"kubectl drain node-a --timeout 1s", `node-b sudo -H bash -c cd\;\ systemctl\ stop\ kubelet`,
+		"cp-2 power; reset_host"} {
+		assert.Contains(t, calls, "\n"+call)
+	}
+}
+
+// The script has no function for such a probe, and would stop before the first step.
+func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
+	t.Parallel()
+	script, err := written(t, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
+  traffic: [{name: beats, api: heartbeat}], steps: [{at: 1s, run: fault crash worker-1}]}`)
+	require.NoError(t, err)
+	assert.Contains(t, script, "the probe beats is left out")
+	assert.Contains(t, script, "probes() { :; }")
+	assert.NotContains(t, script, "probe: beats")
+}
+
+func TestSSHToTheSharedAddressIsRefused(t *testing.T) {
+	t.Parallel()
+	_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
+  steps: [{run: fault crash worker-1; ssh lb hostname}]}`)
+	assert.ErrorContains(t, err, "ssh lb: in the script")
+}
+
+func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ step, said string }{
+		{`{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
+		{`{run: fault pause worker-1 --for 1s}`, "fault pause of a whole machine"},
+		{`{run: fault slow-disk cp-1 3ms --p99 1s}`, "--p99 has no counterpart"},
+		{`{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
+		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
+	} {
+		_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
+		assert.ErrorContains(t, err, c.said)
+	}
+}

@@ -1,0 +1,326 @@
+package outage
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/runner"
+)
+
+// Answer sums up a review in a few sentences.
+type Answer struct {
+	Verdict  string    `json:"verdict"`
+	Findings []Finding `json:"findings"`
+}
+
+// Finding is what the runs say about one topic.
+type Finding struct {
+	Topic string   `json:"topic"`
+	Text  string   `json:"text"`
+	Runs  []string `json:"runs,omitempty"` // that show it, where no table names them
+
+	behind map[string]string // by the topologies that are clearly worse than another one, in what way
+}
+
+func newFinding(topic string) Finding { return Finding{Topic: topic, behind: map[string]string{}} }
+
+// Main returns the promises on which the verdict rests. The others follow writes, but for some seconds.
+func (r *Review) Main() []Promise {
+	return slices.DeleteFunc(r.Topologies[0].tested(), func(p Promise) bool {
+		return p != Write && p != App && p != Heartbeat
+	})
+}
+
+func (r *Review) answer() Answer {
+	var all []Finding
+	for _, p := range r.Main() {
+		all = append(all, r.minutes(p))
+	}
+	all = append(all, r.speed(), r.alarms(), r.restores(), r.weakSpots(), r.uncounted())
+	all = slices.DeleteFunc(all, func(f Finding) bool { return f.Text == "" })
+	return Answer{r.verdict(all), all}
+}
+
+// doubt is the drawback of a topology that loses many more minutes of writes on average, which may still be chance.
+const doubt = "perhaps more minutes without API writes"
+
+// drawback returns the first finding in which a topology is behind; "": there is none.
+func (r *Review) drawback(findings []Finding, t *Result) string {
+	for _, f := range findings {
+		if f.behind[t.Name] != "" {
+			return f.behind[t.Name]
+		}
+	}
+	for _, c := range r.Compared {
+		middle := math.Sqrt(c.Ratio[0] * c.Ratio[1])
+		if c.Promise == Write && c.verdict() == Open && r.Topologies[c.sides[1]] == t && middle < 1/alike {
+			return doubt
+		}
+	}
+	return ""
+}
+
+// verdict names the topologies without a drawback, and the drawbacks of the others.
+func (r *Review) verdict(findings []Finding) string {
+	var favoured, others []*Result
+	var drawbacks []string
+	for _, t := range r.Topologies {
+		if r.drawback(findings, t) == "" {
+			favoured = append(favoured, t)
+		} else {
+			others = append(others, t)
+		}
+	}
+	for _, s := range together(others, func(t *Result) []Sentence {
+		return []Sentence{{Text: r.drawback(findings, t) + " in %s"}}
+	}) {
+		drawbacks = append(drawbacks, s.Text)
+	}
+	open := slices.ContainsFunc(r.Compared, func(c Comparison) bool { return c.Promise == Write && c.Turns != "" })
+	switch {
+	case len(r.Missed) > 0:
+		return r.Missed[0].Text
+	case len(r.Topologies) == 1:
+		return fmt.Sprintf("%s is without API writes for %s minutes a year.", r.Topologies[0].Name,
+			r.Topologies[0].Promises[Write].MinutesPerYear.Range())
+	case favoured == nil:
+		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
+	case others == nil && open:
+		return "The answer is open: it depends on how often one cause stops several machines at once."
+	case others == nil:
+		return "The runs show no clear advantage for any of them."
+	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], doubt):
+		return "These runs are too few to decide. A larger --budget adds more."
+	}
+	said := "The runs favour " + listed(names(favoured), "and")
+	machines := func(a, b *Result) int { return cmp.Compare(a.Machines, b.Machines) }
+	if has, least := slices.MinFunc(favoured, machines), slices.MinFunc(others, machines); has.Machines > least.Machines {
+		said += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
+	}
+	return said + ". They show " + strings.Join(drawbacks, "; ") + "."
+}
+
+func names(results []*Result) (all []string) {
+	for _, r := range results {
+		all = append(all, r.Name)
+	}
+	return all
+}
+
+// minutes compares the topology that loses the fewest minutes of a promise with each other one.
+func (r *Review) minutes(p Promise) Finding {
+	total := func(t *Result) float64 { return t.Promises[p].MinutesPerYear.Total() }
+	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
+	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
+	f := newFinding(strings.ToUpper(p.What()[:1]) + p.What()[1:])
+	f.Text = fmt.Sprintf("%s loses %s minutes a year.", best.Name, best.Promises[p].MinutesPerYear.Range())
+	others, turns := map[Verdict][]string{}, ""
+	for i, t := range r.Topologies {
+		beaten := func(c Comparison) bool {
+			return c.Promise == p && c.Says == Fewer && c.sides[1] == i && (t.infallible || !r.Topologies[c.sides[0]].infallible)
+		}
+		if slices.ContainsFunc(r.Compared, beaten) {
+			f.behind[t.Name] = "more minutes without " + p.What()
+		}
+		if t == best {
+			continue
+		}
+		c := between(r.Compared, p, [2]int{slices.Index(r.Topologies, best), i})
+		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].MinutesPerYear.Range()+")")
+		turns = cmp.Or(turns, c.Turns)
+	}
+	forms := map[Verdict]string{Fewer: " That is less than %s.", Same: " That is about the same as %s.",
+		Open:   " These runs cannot tell whether that is less than %s.",
+		turned: " Against %s, the order is open: "}
+	for _, v := range []Verdict{Fewer, Same, Open, turned} {
+		if others[v] != nil {
+			f.Text += fmt.Sprintf(forms[v], listed(others[v], "and"))
+		}
+	}
+	if len(others) > 0 && others[Fewer] == nil && others[turned] == nil {
+		f.Text = r.undecided(p, others[Open] != nil)
+	}
+	if turns != "" {
+		f.Text += turns + "."
+	}
+	if causes := worst.Promises[p].Causes; len(causes) > 0 && causes[0].Run != "" && others[Fewer] != nil {
+		f.Text += fmt.Sprintf(" In %s, the largest cause is %s, with %s minutes.", worst.Name, causes[0].What,
+			Digits(causes[0].Minutes))
+	}
+	if p == Write && best.Promises[Heartbeat] != nil {
+		f.Text += " This is the view of people and pipelines outside; the heartbeats show what the workers see."
+	}
+	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.Low == 0 && total(t) > 1 }
+	if slices.ContainsFunc(r.Topologies, wide) {
+		f.Text += " A range from 0 rests on too few runs: raise --budget."
+	}
+	return f
+}
+
+// undecided tells the minutes of topologies of which none loses fewer, in their own order so that none seems to win.
+func (r *Review) undecided(p Promise, open bool) string {
+	var each []string
+	for _, t := range r.Topologies {
+		each = append(each, t.Promises[p].MinutesPerYear.Range()+" in "+t.Name)
+	}
+	said := map[bool]string{true: "These runs cannot tell them apart.", false: "They lose about the same."}[open]
+	return said + " The minutes a year are " + listed(each, "and") + "."
+}
+
+// weakSpots names the parts whose failure alone stops writes, also those that have no rate and so cost no minutes.
+func (r *Review) weakSpots() Finding {
+	var said []string
+	for _, s := range together(r.Topologies, func(t *Result) []Sentence {
+		alone := slices.DeleteFunc(slices.Clone(t.Promises[Write].Minimal), func(set []string) bool { return len(set) > 1 })
+		if len(alone) == 0 {
+			return []Sentence{{Text: "In %s, writes survive each single failure."}}
+		}
+		var parts []string
+		for _, set := range alone {
+			parts = append(parts, Spoken(set[0]))
+		}
+		return []Sentence{{Text: "In %s, some or all writes fail until the repair of " + listed(parts, "or") + "."}}
+	}) {
+		said = append(said, s.Text)
+	}
+	if text := strings.Join(said, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
+		said = append(said, "Links and hanging processes count in the minutes only if you give their rates.")
+	}
+	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
+}
+
+// uncounted names the topologies whose minutes lack the failures of their load balancer.
+func (r *Review) uncounted() Finding {
+	all := names(slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return !t.infallible }))
+	if all == nil {
+		return Finding{}
+	}
+	return Finding{Topic: "Not counted", Text: "The DNS or the cloud's load balancer never fails in " +
+		listed(all, "and") + ". So fewer minutes there do not count as an advantage over balancers that do fail. Add " +
+		"what your provider's SLA allows: 99.99 % is 53 minutes a year."}
+}
+
+// Latency writes the time of a request, given in seconds.
+func Latency(seconds float64) string {
+	if seconds == 0 {
+		return "-"
+	}
+	return runner.Latency(time.Duration(seconds * float64(time.Second)))
+}
+
+// speed compares the times of writes in healthy clusters, each with its worst leader.
+func (r *Review) speed() Finding {
+	if r.Topologies[0].Notable() == nil {
+		return Finding{}
+	}
+	writes := func(t *Result) Percentiles { return t.Notable()[0].Write }
+	f := newFinding("Speed")
+	var each, beyond []string
+	for _, t := range r.Topologies {
+		said := fmt.Sprintf("%s (p99 %s) in %s", Latency(writes(t).P50), Latency(writes(t).P99), t.Name)
+		if writes(t).Failed >= 0.01 {
+			said += ", where " + percent(writes(t).Failed) + " fail"
+		}
+		each = append(each, said)
+		better := func(o *Result) bool {
+			return writes(t).slower(writes(o)) || writes(t).Failed > writes(o).Failed+0.01 ||
+				len(t.Guidance) > 0 && len(o.Guidance) == 0
+		}
+		if slices.ContainsFunc(r.Topologies, better) {
+			f.behind[t.Name] = "slower requests"
+		}
+		if len(t.Guidance) > 0 {
+			beyond = append(beyond, t.Name)
+		}
+	}
+	f.Text = "The median write takes " + listed(each, "and") + "."
+	if len(each) > 1 && len(f.behind) == 0 {
+		median := func(a, b *Result) int { return cmp.Compare(writes(a).P50, writes(b).P50) }
+		ends := []string{Latency(writes(slices.MinFunc(r.Topologies, median)).P50),
+			Latency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
+		f.Text = "There is no difference that matters. The median write takes " +
+			strings.Join(slices.Compact(ends), " to ") + "."
+	}
+	if beyond != nil {
+		f.Text += " Published guidance for etcd is not met by " + listed(beyond, "and") + "."
+	}
+	return f
+}
+
+// alarms tells how soon dead workers are noticed, and the price of that, if the topologies differ in either. Alarms are
+// too rare in the runs to put a topology behind. A shorter wait does, because the runs have no short interruptions.
+func (r *Review) alarms() Finding {
+	const sooner, more = 15, 3 // chosen: heartbeats come every ten seconds; one alarm in four runs of the reboots
+	f, noisy := newFinding("Dead workers"), false
+	var noticed, wrong []string
+	for _, t := range r.Topologies {
+		for _, other := range r.Topologies {
+			if t.Alarms.Noticed > other.Alarms.Noticed+sooner && other.Alarms.Noticed > 0 {
+				f.behind[t.Name], f.behind[other.Name] = "slower detection of dead workers", "more false alarms"
+			}
+			noisy = noisy || t.Alarms.PerYear > 2*other.Alarms.PerYear+more
+		}
+		noticed = append(noticed, Length(t.Alarms.Noticed)+" in "+t.Name)
+		if often := Digits(t.Alarms.PerYear); often == "0" {
+			wrong = append(wrong, "never in the runs of "+t.Name)
+		} else {
+			wrong = append(wrong, "about "+often+" times a year in "+t.Name)
+			f.Runs = append(f.Runs, t.Alarms.Runs[len(t.Alarms.Runs)-1])
+		}
+	}
+	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +
+		listed(wrong, "and") + "."
+	if len(f.behind) > 0 {
+		f.Text = "A dead worker is noticed after " + listed(noticed, "and") + ". " + alarms +
+			" Each interruption of a worker's network that lasts as long adds a false alarm."
+	} else if noisy {
+		f.Topic, f.Text = "False alarms", alarms
+	}
+	return f
+}
+
+// Often says how often a restore is needed.
+func (r *Restored) Often() string {
+	switch {
+	case r.PerYear == 0:
+		return "never"
+	case r.PerYear > 0.5:
+		return Digits(r.PerYear) + " times a year"
+	}
+	return "once in " + Digits(1/r.PerYear) + " years"
+}
+
+// restores tells how often a backup is needed and what its restore costs, if a single disk can make it necessary.
+func (r *Review) restores() Finding {
+	if r.Topologies[0].Restore == nil {
+		return Finding{}
+	}
+	often := func(a, b *Result) int { return cmp.Compare(a.Restore.PerYear, b.Restore.PerYear) }
+	worst, best := slices.MaxFunc(r.Topologies, often), slices.MinFunc(r.Topologies, often)
+	if often(worst, best) == 0 && len(r.Topologies) > 1 {
+		return Finding{}
+	}
+	cost := worst.Restore
+	f := newFinding("Lost data")
+	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.Often())
+	if cost.Takes == 0 {
+		f.Text += " The restore failed in the run."
+	} else {
+		f.Text += fmt.Sprintf(" The API is then back after %s (RTO), of which the restore takes %s. Up to %s of "+
+			"changes are lost (RPO).", Length(cost.RecoveryTime), Length(cost.Takes), Length(cost.RecoveryPoint))
+	}
+	for _, t := range r.Topologies {
+		if often(t, best) > 0 {
+			f.behind[t.Name] = "more restores from a backup"
+		}
+	}
+	if len(f.behind) > 0 {
+		f.Text += fmt.Sprintf(" %s needs it only after the loss of %s, %s.", best.Name, best.Restore.After,
+			best.Restore.Often())
+	}
+	return f
+}

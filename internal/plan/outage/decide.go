@@ -1,0 +1,152 @@
+package outage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"ksim/internal/scenario/availability"
+)
+
+// Cause is one line of the sum that gives the minutes a year, so that a reader can repeat it by hand.
+type Cause struct {
+	What    string  `json:"what"`
+	PerYear float64 `json:"perYear"` // 0: it is several failures
+	Each    string  `json:"each"`    // what is lost each time
+	Minutes float64 `json:"minutes"`
+	Run     string  `json:"run"`   // "": there is no single one
+	Seeds   int     `json:"seeds"` // Each is the mean of that run with the seeds from 1 to this
+}
+
+// causes returns the largest causes of lost minutes, and the sum of all others.
+func (s *Study) causes(p Promise, sum *Summary, rates *availability.Rates) []Cause {
+	const most, least = 5, 0.02 // chosen: so many lines, each with that share of the minutes
+	var all []Cause
+	for i := range len(s.Parts) + len(s.works) {
+		part, loss := s.parts(sequence{i})[0], s.loss(sequence{i}, p)
+		rate := part.Rate(rates)
+		seen, played := s.seen(sequence{i})
+		c := Cause{What: Spoken(part.Name), PerYear: float64(rate.PerYear), Seeds: len(seen),
+			Minutes: rate.Part("").Lost(loss.Settled, loss.Failover+loss.Return), Run: Play{s, played, 1}.Command(),
+			Each: Length(loss.Failover + loss.Return)}
+		if part.Kind == Common {
+			c.What += " at once"
+		}
+		if loss.Settled >= availability.Lasting {
+			c.Each = percent(loss.Settled) + " for " + brief(rate.Repair)
+		}
+		all = append(all, c)
+	}
+	slices.SortStableFunc(all, func(a, b Cause) int { return cmp.Compare(b.Minutes, a.Minutes) })
+	rest := sum.MinutesPerYear.Total()
+	small := max(rest*least, availability.Least)
+	all = slices.DeleteFunc(all[:min(len(all), most)], func(c Cause) bool { return c.Minutes < small })
+	for _, c := range all {
+		rest -= c.Minutes
+	}
+	if rest >= availability.Least {
+		all = append(all, Cause{What: "everything else", Minutes: rest})
+	}
+	return all
+}
+
+// Length writes a number of seconds for people: 2.5 s, 1 min 10 s, 4 h 1 min.
+func Length(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second))
+	switch {
+	case d < time.Minute:
+		return Digits(seconds) + " s"
+	case d < time.Hour:
+		return brief(d.Round(time.Second))
+	}
+	return brief(d.Round(time.Minute))
+}
+
+// mostCommon is the largest share of common causes that manuals of IEC 61508-6 expect.
+const mostCommon = 0.1
+
+func withCommon(rates availability.Rates, share availability.Share) *availability.Rates {
+	rates.Common = share
+	return &rates
+}
+
+// turn declares those comparisons open that common causes decide. Nobody knows how frequent they are, so a topology
+// loses fewer minutes only if it also does without them, and is not the worse one with many.
+func turn(all []Comparison, studies []*Study, rates *availability.Rates) {
+	most := max(rates.Common, mostCommon)
+	none, many := withRates(studies, withCommon(*rates, 0)), withRates(studies, withCommon(*rates, most))
+	withNone, withMany := compare(none), compare(many)
+	for i := range all {
+		c := &all[i]
+		low, high := between(withNone, c.Promise, c.sides), between(withMany, c.Promise, c.sides)
+		mean := func(results []*Result, side int) availability.Estimate {
+			return results[low.sides[side]].Promises[c.Promise].estimate
+		}
+		switch {
+		case low.sides != high.sides && (low.Says == Fewer || mean(many, 1).Ratio(mean(many, 0)) < 1/differs):
+			ahead, behind := mean(none, 1).Mean-mean(none, 0).Mean, mean(many, 0).Mean-mean(many, 1).Mean
+			c.Says, c.Turns = Open, fmt.Sprintf("on average, %s loses fewer minutes if less than %s %% of the failures "+
+				"have a common cause, and %s if more do", low.A, Digits(100*float64(most)*ahead/(ahead+behind)), low.B)
+		case c.Says == Fewer && (low.sides != c.sides || mean(none, 0).Ratio(mean(none, 1)) > 1/differs):
+			c.Says, c.Turns = Open, fmt.Sprintf("%s loses fewer minutes only because of the assumed common causes; "+
+				"without them, %s loses %s, and %s %s", c.A, low.A, Digits(mean(none, 0).Mean), low.B, Digits(mean(none, 1).Mean))
+		}
+	}
+}
+
+// Variation has the minutes a year under another assumption.
+type Variation struct {
+	With    string                `json:"with"`
+	Minutes map[Promise][]float64 `json:"minutes"` // in the order of the topologies
+	// Behind says of each topology whether its range is above that of another one, and its mean by a tenth.
+	Behind map[Promise][]bool `json:"behind"`
+}
+
+// Halved and Doubled are the places in Review.Sensitivity of half and twice as many failures.
+const (
+	Halved  = 1
+	Doubled = 2
+)
+
+// variations changes one assumption after the other. The first changes none.
+func variations(studies []*Study, usual *availability.Rates) []Variation {
+	var all []Variation
+	add := func(with string, rates availability.Rates) {
+		results := withRates(studies, &rates)
+		v := Variation{with, map[Promise][]float64{}, map[Promise][]bool{}}
+		for _, p := range results[0].tested() {
+			for _, r := range results {
+				own := &r.Promises[p].MinutesPerYear
+				v.Minutes[p] = append(v.Minutes[p], own.Total())
+				v.Behind[p] = append(v.Behind[p], slices.ContainsFunc(results, func(other *Result) bool {
+					better := &other.Promises[p].MinutesPerYear
+					return own.Low > better.High && own.Total() > differs*better.Total()
+				}))
+			}
+		}
+		all = append(all, v)
+	}
+	add("as assumed", *usual)
+	add("half as many failures", usual.Times(0.5))
+	add("twice as many failures", usual.Times(2))
+	add("ten times as many failures", usual.Times(10))
+	other := *usual
+	other.Machine.Repair, other.Disk.Repair, other.Zone.Repair = other.Machine.Repair/6, other.Disk.Repair/6,
+		other.Zone.Repair/6
+	add("repairs six times as fast (a machine in "+brief(other.Machine.Repair.Round(time.Second))+")", other)
+	add("no common causes", *withCommon(*usual, 0))
+	add("10 % common causes", *withCommon(*usual, mostCommon))
+	other = *usual
+	other.Upgrade.PerYear, other.Reboot.PerYear = 0, 0
+	add("no reboots and upgrades", other)
+	if other = *usual; other.Link.From == "" { // chosen, both: the examples in rates.yaml
+		other.Link = availability.Rate{PerYear: 2, Repair: 10 * time.Minute}
+		add("each link between zones breaks twice a year, for 10 min", other)
+	}
+	if other = *usual; other.Process.From == "" {
+		other.Process = availability.Rate{PerYear: 0.1, Repair: 5 * time.Minute}
+		add("each process hangs once in 10 years, for 5 min", other)
+	}
+	return all
+}

@@ -1,0 +1,134 @@
+package outage
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/availability"
+)
+
+// Review compares topologies.
+type Review struct {
+	Answer      Answer       `json:"answer"`
+	Topologies  []*Result    `json:"topologies"`
+	Compared    []Comparison `json:"compared"` // each pair, for each promise
+	Sensitivity []Variation  `json:"sensitivity"`
+	Conclusions []Sentence   `json:"conclusions"`
+	Assumptions []string     `json:"assumptions"`
+	Missed      []Sentence   `json:"missed"` // limits of policies that a topology exceeds
+	Limits      []string     `json:"limits"` // what the numbers do not say
+}
+
+// NewReview compares studies that are complete.
+func NewReview(studies []*Study, rates availability.Rates) *Review {
+	r := &Review{Missed: []Sentence{}}
+	beyond, runs := 0.0, 0
+	testHeartbeats(studies)
+	for _, s := range studies {
+		found := s.assess(&rates)
+		r.Topologies = append(r.Topologies, found)
+		if s.Policy != nil {
+			r.Missed = append(r.Missed, s.missed(s.Policy, found, &rates)...)
+		}
+		for _, p := range found.tested() {
+			beyond = max(beyond, found.Promises[p].MinutesPerYear.NotCovered)
+		}
+		runs += found.Runs
+	}
+	r.Compared = compare(r.Topologies)
+	turn(r.Compared, studies, &rates)
+	r.Sensitivity = variations(studies, &rates)
+	r.Conclusions = conclude(studies, r, &rates)
+	r.Answer, r.Limits = r.answer(), limits(studies, &rates)
+	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are ranges that "+
+		"hold the mean of endless runs in 95 of 100 cases; they do not say how exact the following rates are.",
+		thousands(runs))}, assumptions(&rates, studies[0].most, beyond)...)
+	var stretched []string
+	for _, s := range studies {
+		if s.Spec.Stretched() {
+			stretched = append(stretched, s.Name)
+		}
+	}
+	if stretched != nil {
+		r.Assumptions = append(r.Assumptions, fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
+			"subnet across them, which most clouds do not offer.", listed(stretched, "and")))
+	}
+	return r
+}
+
+// assumptions lists what the minutes depend on besides the runs. Up to most parts fail at the same time; beyond are the
+// minutes that more of them may cost.
+func assumptions(r *availability.Rates, most int, beyond float64) []string {
+	var said, left []string
+	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
+	for _, part := range []struct {
+		fails, failures string
+		*availability.Rate
+	}{{"A machine fails", "", &r.Machine}, {"A disk fails", "", &r.Disk}, {"A zone fails", "", &r.Zone},
+		{"A link between zones breaks", "broken links between zones", &r.Link},
+		{"A process hangs", "hanging processes", &r.Process}} {
+		if part.From == "" {
+			left = append(left, part.failures)
+			continue
+		}
+		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, Digits(float64(part.PerYear)),
+			brief(part.Repair), part.From)
+	}
+	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
+		"drained first. Sources: %s; %s.", Digits(float64(r.Upgrade.PerYear)), Digits(float64(r.Reboot.PerYear)),
+		brief(r.Reboot.Takes), r.Upgrade.From, r.Reboot.From)
+	say("%s %% of the failures of machines have a common cause, which hits all machines that do the same work at once. "+
+		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", Digits(100*float64(r.Common)))
+	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
+		"interval: %s.", brief(r.Backup.Every), brief(r.Disk.Repair), r.Backup.From)
+	bound := Digits(beyond) + " minutes"
+	if beyond < 1.0/60 {
+		bound = "a second"
+	}
+	say("Otherwise, parts fail independently of each other, at most %d at the same time. Times when more are down would "+
+		"add at most %s a year.", most, bound)
+	if left != nil {
+		say("Not included are %s. They are tested, but nobody publishes how often they occur. If you know, write it "+
+			"into the file of --rates, under link: and process:.", listed(left, "and"))
+	}
+	return said
+}
+
+// limits lists what the numbers do not say, the largest gap first.
+func limits(studies []*Study, r *availability.Rates) []string {
+	said := []string{
+		fmt.Sprintf("They are no forecast, and no basis for an SLA. Mistakes that stop the whole cluster would add about "+
+			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
+			"Managed services promise 99.95 %%, which allows 263 minutes a year.",
+			Digits(float64(r.Mistake.PerYear)*r.Mistake.Repair.Minutes())),
+		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
+			"for how many seconds. The ranges cover chance in the runs, not errors in the rates or in the model.",
+		"ksim is a model. It uses the raft library of etcd, but imitates the other components. docs/accuracy.md " +
+			"compares it with real clusters. Try the failure that decides your case on a real one before you rely on it.",
+		"Parts fail cleanly. Disks that slow down, links that lose some packets, and failures that cause others are " +
+			"not played.",
+		"A request counts as lost after 2 s. Clients that wait longer or try again lose less.",
+		"The application has three pods and no data, and etcd is nearly idle unless the cluster has a load:. The times " +
+			"of requests leave out TLS and the work of the API server. Their p99 rests on a few hundred requests.",
+		"The restore is a script that works at once, with a good backup of a tiny database. People and gigabytes " +
+			"take longer. The data of applications is no part of it.",
+		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}
+	if studies[0].apart {
+		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the nodes "+
+			"have a working way to the API, the minutes of replacement of pods and of scheduling are too high: the "+
+			"cluster goes on, and the probes cannot see it. The heartbeats of workers show the inside.")
+	}
+	return said
+}
+
+// brief writes 1h0m0s as 1 h.
+func brief(d time.Duration) string {
+	text := d.String()
+	for _, zero := range []string{"m0s", "h0m"} {
+		if strings.HasSuffix(text, zero) {
+			text = text[:len(text)-len(zero)+1]
+		}
+	}
+	return strings.TrimSpace(strings.NewReplacer("h", " h ", "m", " min ", "s", " s").Replace(text))
+}

@@ -1,0 +1,176 @@
+package outage
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/availability"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+)
+
+// shortly plays a run that a study needs, in a shorter scenario with one probe.
+func shortly(t *testing.T, p Play) *Observation {
+	t.Helper()
+	from, err := scenario.Builtin("lose")
+	require.NoError(t, err)
+	params := append(p.params(), scenario.Param{Name: "topology", Value: p.Value},
+		scenario.Param{Name: "settle", Value: "90s"})
+	s, err := scenario.Parse(from, params...)
+	require.NoError(t, err)
+	s.Traffic = slices.DeleteFunc(s.Traffic, func(t scenario.Traffic) bool { return t.Name != "write" })
+	o, err := observe(s, runner.Options{Quiet: true}, nil)
+	require.NoError(t, err, "%v", params)
+	return o
+}
+
+// studyOf returns a study in which only control plane nodes fail.
+func studyOf(t *testing.T, topology string, most int, every bool) *Study {
+	t.Helper()
+	found, err := scenario.NamedTopology(topology)
+	require.NoError(t, err)
+	s := NewStudy(found, most, every, 90*time.Second)
+	s.Parts = slices.DeleteFunc(s.Parts, func(p Part) bool {
+		return p.Kind != Machine || !strings.HasPrefix(p.Name, "cp-")
+	})
+	s.works, s.trials, s.groups = nil, nil, nil
+	s.groups = s.grouped()
+	return s
+}
+
+// Equivalent sequences are played once. It makes no difference: playing each gives the same sets that stop writes, and
+// the same minutes, except for single requests that fail by chance.
+func TestEquivalentSequencesNeedOneRun(t *testing.T) {
+	thorough.Skip(t)
+	every, few := studyOf(t, "stacked-4", 2, true), studyOf(t, "stacked-4", 2, false)
+	for plays := every.Next(); plays != nil; plays = every.Next() {
+		for _, p := range plays {
+			p.Saw(shortly(t, p))
+		}
+	}
+	for plays := few.Next(); plays != nil; plays = few.Next() {
+		for _, p := range plays {
+			p.Saw(every.played[p.sequence.key()][0])
+		}
+	}
+	assert.Len(t, every.played, 4+4*3)
+	assert.Less(t, len(few.played), len(every.played))
+	rates, err := availability.ReadRates("", nil)
+	require.NoError(t, err)
+	a, b := every.assess(&rates).Promises[Write], few.assess(&rates).Promises[Write]
+	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", Sets(a.Minimal))
+	assert.Equal(t, a.Minimal, b.Minimal)
+	assert.InEpsilon(t, a.MinutesPerYear.Settled, b.MinutesPerYear.Settled, 1e-9)
+	assert.InEpsilon(t, a.MinutesPerYear.Total(), b.MinutesPerYear.Total(), 0.2)
+}
+
+// Writes need a majority of the etcd members. With 1 to 7 members, runs lose them exactly when fewer are left. The
+// minutes that follow are those of the binomial distribution.
+func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
+	thorough.Skip(t)
+	rates, err := availability.ReadRates("", nil)
+	require.NoError(t, err)
+	down := rates.Machine.Part("").Down()
+	for n := 1; n <= 7; n++ {
+		topology := fmt.Sprintf("stacked-%d", n)
+		if n == 1 {
+			topology = "single"
+		}
+		most := min(n, 3)
+		s := studyOf(t, topology, most, true)
+		require.Len(t, s.Parts, n)
+		lost := func(failed int) float64 { return map[bool]float64{true: 0, false: 1}[n-failed > n/2] }
+		shown := shortly(t, Play{s, sequence{0, 1, 2}[:most], 1})
+		for failed := 1; failed <= most; failed++ {
+			assert.Equal(t, lost(failed), shown.Down[failed-1][Write].Settled, "%s without %d members", topology, failed)
+		}
+		for _, set := range s.sets() { // the same holds for all other members
+			for _, q := range set.orders() {
+				s.played[q.key()] = []*Observation{quorumOf(lost, len(q))}
+			}
+		}
+		want := 0.0
+		for failed := range most + 1 {
+			want += lost(failed) * choose(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
+		}
+		assert.InDelta(t, 525_600*want, s.minutes(&rates)[Write].MinutesPerYear.Settled, 1e-9, topology)
+	}
+}
+
+// quorumOf is what a run shows in which so many parts fail, where lost returns the share of the writes that fail then.
+func quorumOf(lost func(failed int) float64, parts int) *Observation {
+	o := &Observation{}
+	for i := range parts {
+		o.Down = append(o.Down, map[Promise]Phase{Write: {Settled: lost(i + 1)}})
+		o.Back = append(o.Back, map[Promise]Phase{Write: {Settled: lost(parts - i - 1)}})
+	}
+	return o
+}
+
+func choose(n, k int) float64 {
+	c := 1.0
+	for i := range k {
+		c *= float64(n-i) / float64(i+1)
+	}
+	return c
+}
+
+// Upgrades of Kubernetes leave load balancers alone; reboots reach all machines, nodes first.
+func TestPlannedWorkGoesFromNodeToNode(t *testing.T) {
+	found, err := scenario.NamedTopology("stacked-2")
+	require.NoError(t, err)
+	planned := works(found.Spec, time.Minute)
+	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3"},
+		{Name: "work", Value: "upgrade"}, {Name: "release", Value: "1.37.0"}}, planned[0].set)
+	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3 lb-1"},
+		{Name: "takes", Value: "1m0s"}}, planned[1].set)
+	assert.Equal(t, "1.38.3", next("v1.38.2"))
+}
+
+// A zone takes its machines down, but a process that hangs is another failure than the loss of its machine.
+func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
+	s := &Study{Parts: []Part{{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
+		{Name: "zone/a", Kind: Zone, Machines: []string{"lb-1", "cp-1"}},
+		{Name: "haproxy@lb-1", Kind: Process, Machines: []string{"lb-1"}}}}
+	machine, zone, process := sequence{0}, sequence{1}, sequence{2}
+	assert.True(t, s.contains(zone, machine))
+	for _, other := range []sequence{machine, zone} {
+		assert.False(t, s.contains(process, other))
+		assert.False(t, s.contains(other, process))
+	}
+}
+
+// Links and processes count in the minutes only with a rate. Then each costs its own failures, and what it stops alone
+// is also stopped while something else is down.
+func TestLinksAndProcessesCountIfTheirRatesAreKnown(t *testing.T) {
+	s := &Study{most: 2, played: map[string][]*Observation{}, means: map[string]Loss{}, Parts: []Part{
+		{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
+		{Name: "lb-2", Kind: Machine, Machines: []string{"lb-2"}},
+		{Name: "link/a-b", Kind: Link},
+		{Name: "haproxy@lb-1", Kind: Process, Machines: []string{"lb-1"}}}}
+	for i, settled := range []float64{0, 0, 0.5, 1} {
+		s.played[sequence{i}.key()] = []*Observation{quorumOf(func(int) float64 { return settled }, 1)}
+	}
+	pair := []*Observation{quorumOf(func(failed int) float64 { return float64(failed - 1) }, 2)}
+	s.played[sequence{0, 1}.key()], s.played[sequence{1, 0}.key()] = pair, pair
+	minutes := func(rates string) float64 {
+		always := "machine: {perYear: 1, repair: 876h}\n" // down for 1/11 of the time
+		r, err := availability.ReadRates("mine.yaml", []byte(always+rates))
+		require.NoError(t, err)
+		return s.minutes(&r)[Write].MinutesPerYear.Settled / 525_600
+	}
+	both := 1.0 / 11 / 11
+	assert.InDelta(t, both, minutes(""), 1e-9)
+	assert.InDelta(t, both*10/11+0.5/11*10/11*10/11+2*0.5/11/11*10/11,
+		minutes("link: {perYear: 1, repair: 876h}"), 1e-9)
+	assert.InDelta(t, both*10/11+1.0/11*10/11*10/11+2*1.0/11/11*10/11,
+		minutes("process: {perYear: 1, repair: 876h}"), 1e-9)
+}

@@ -1,0 +1,42 @@
+package outage
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/scenario/availability"
+)
+
+func TestSetsAreToldInFewWords(t *testing.T) {
+	for want, sets := range map[string][][]string{ // any order: each is checked alone
+		"":                    nil,
+		"a and b":             {{"a", "b"}},
+		"any 3 of a, b, c, d": {{"a", "b", "c"}, {"a", "b", "d"}, {"a", "c", "d"}, {"b", "c", "d"}},
+		"w1 or w2 with any 2 of a, b, c": {{"a", "b", "w1"}, {"a", "c", "w1"}, {"b", "c", "w1"}, {"a", "b", "w2"},
+			{"a", "c", "w2"}, {"b", "c", "w2"}},
+		"lb-1; any 2 of cp-1, cp-2, cp-3; cp-1 with zone b or zone c; a hanging etcd on cp-1": {{"lb-1"},
+			{"cp-1", "cp-2"}, {"cp-1", "cp-3"}, {"cp-2", "cp-3"}, {"cp-1", "zone/b"}, {"cp-1", "zone/c"}, {"etcd@cp-1"}},
+	} {
+		assert.Equal(t, want, Sets(sets))
+	}
+}
+
+func TestNumbersHaveTwoDigits(t *testing.T) {
+	for x, want := range map[float64]string{0: "0", 0.0049: "0", 0.0157: "0.016", 3.8000000000000003: "3.8", 9.96: "10",
+		49.6: "50", 2135: "2,100", 1_250_000: "1,300,000"} { // any order: each is checked alone
+		assert.Equal(t, want, Digits(x), "%v", x)
+	}
+}
+
+// A zone with a single machine and that machine are the same: whichever fails second changes nothing.
+func TestAZoneOfOneMachineIsThatMachine(t *testing.T) {
+	one := []string{"worker-3"}
+	l := losses{Study: &Study{Parts: []Part{{Name: "worker-3", Kind: Machine, Machines: one},
+		{Name: "zone/c", Kind: Zone, Machines: one}}}}
+	for first := range 2 {
+		assert.Equal(t, sequence{0}, l.together(availability.Set("").With(first).With(1-first)))
+		failover, back := l.Change(availability.Set("").With(first), 1-first)
+		assert.Zero(t, failover+back)
+	}
+}

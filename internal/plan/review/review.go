@@ -1,0 +1,223 @@
+// Package review writes a comparison of topologies: as text, and as a document to print and sign.
+//
+// It leaves out every judgement: the sentences and the numbers come from an outage.Review.
+//
+// What always holds: the same review gives the same document. The document is one file without a script, and loads
+// nothing. Each number in a chart also stands beside it as text.
+//
+// Start reading at Document.HTML, then review.html.
+package review
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
+
+	"ksim/internal/plan/outage"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/cluster/spec"
+)
+
+//go:embed review.html
+var markup string
+
+// Style is what a document needs in addition to the style sheet of all pages.
+//
+//go:embed review.css
+var Style string
+
+// Document is a review, and where it comes from.
+type Document struct {
+	*outage.Review
+	Designs  []*scenario.Topology // in the order of the review
+	Question string               // "": a general one
+	Command  string               // that gives the same numbers
+	Version  string               // of ksim
+	Digest   string               // SHA-256 of what that command prints with -o json
+}
+
+// HTML writes the document as a page of its own.
+func (d *Document) HTML(w io.Writer) error { return d.fill(w, "alone") }
+
+// Article returns the document for a page that has the style sheets.
+func (d *Document) Article() (template.HTML, error) {
+	var text strings.Builder
+	err := d.fill(&text, "article")
+	return template.HTML(text.String()), err
+}
+
+func (d *Document) fill(w io.Writer, name string) error {
+	var cited []string // commands, in the order in which the document first refers to them
+	functions := template.FuncMap{"question": question, "choice": choiceOf, "minutes": minutesChart, "times": timesChart,
+		"main": (*outage.Review).Main, "deciding": deciding, "what": outage.Promise.What,
+		"sheet": func() template.CSS { return template.CSS(Style) }, "cited": func() []string { return cited },
+		"cite": func(command string) int {
+			if !slices.Contains(cited, command) {
+				cited = append(cited, command)
+			}
+			return slices.Index(cited, command) + 1
+		},
+		"named": d.named,
+		"sourced": func(assumption string) []string {
+			says, source, _ := strings.Cut(assumption, " Source")
+			return []string{says, strings.TrimSuffix("Source"+source, "Source")}
+		},
+		"next": func(i int) int { return i + 1 }}
+	maps.Copy(functions, words())
+	return pages.Fill(w, markup+`{{template "`+name+`" .}}`, functions, d)
+}
+
+// named returns a sentence in which the names of the topologies stand out, since many of them are ordinary words.
+func (d *Document) named(sentence string) template.HTML {
+	var names []string
+	for _, t := range d.Topologies {
+		names = append(names, regexp.QuoteMeta(template.HTMLEscapeString(t.Name)))
+	}
+	name := regexp.MustCompile(`(^| )(` + strings.Join(names, "|") + `)\b`)
+	name.Longest()
+	return template.HTML(name.ReplaceAllString(template.HTMLEscapeString(sentence), `$1<i class="name">$2</i>`))
+}
+
+func question(d *Document) string {
+	if len(d.Topologies) == 1 {
+		return cmp.Or(d.Question, "What do users lose with "+d.Topologies[0].Name+"?")
+	}
+	return cmp.Or(d.Question, "Which of these topologies should we run?")
+}
+
+// deciding returns the promises that get a closer look: writes, and those in which a topology is behind.
+func deciding(r *outage.Review) []outage.Promise {
+	return slices.DeleteFunc(r.Main(), func(p outage.Promise) bool {
+		return p != outage.Write && !slices.Contains(r.Sensitivity[0].Behind[p], true)
+	})
+}
+
+// choice describes a topology.
+type choice struct {
+	*scenario.Topology
+	Zones    [][]string // the name of each, and its machines
+	Settings []string
+	File     bool // a file describes it
+}
+
+func choiceOf(t *scenario.Topology) choice {
+	c := choice{Topology: t, File: t.Value != t.Of, Settings: []string{"Kubernetes " + t.Spec.Kubernetes}}
+	if trip := t.Spec.RoundTrip(); trip > 0 {
+		c.Settings = append(c.Settings, "round trip between etcd members "+runner.Latency(trip))
+	}
+	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.BetweenZonesP99); p99 > 0 {
+		c.Settings = append(c.Settings, "p99 of one way "+runner.Latency(p99))
+	}
+	c.Settings = append(c.Settings, "fsync "+runner.Latency(t.Spec.Fsync))
+	if t.Spec.FsyncP99 > 0 {
+		c.Settings = append(c.Settings, "its p99 "+runner.Latency(t.Spec.FsyncP99))
+	}
+	if load := t.Spec.Load; load != (spec.Load{}) {
+		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes a second",
+			max(load.Nodes, t.Spec.Nodes()), load.Writes))
+	}
+	for _, component := range slices.Sorted(maps.Keys(t.Spec.Flags)) {
+		for _, f := range t.Spec.Flags[component] {
+			c.Settings = append(c.Settings, component+" --"+f.Name+"="+f.Value)
+		}
+	}
+	workers := map[string]int{}
+	for _, m := range t.Spec.Machines() {
+		if m.Role == spec.RoleAdmin {
+			continue
+		}
+		i := slices.IndexFunc(c.Zones, func(zone []string) bool { return zone[0] == m.Zone })
+		if i < 0 {
+			i, c.Zones = len(c.Zones), append(c.Zones, []string{m.Zone})
+		}
+		if m.Role == spec.RoleWorker {
+			workers[m.Zone]++
+		} else {
+			c.Zones[i] = append(c.Zones[i], m.Name)
+		}
+	}
+	for i, zone := range c.Zones {
+		if n := workers[zone[0]]; n > 0 {
+			c.Zones[i] = append(zone, story.Count(n, "worker"))
+		}
+	}
+	return c
+}
+
+// chart has ranges on one axis. Places on it are in percent of its length.
+type chart struct {
+	Ticks []tick
+	Bars  []bar
+}
+
+type tick struct {
+	At   float64
+	Text string
+}
+
+type bar struct {
+	Name, Note  string
+	Text        string     // its numbers
+	Dot         float64    // the usual value
+	Thick, Thin [2]float64 // from, and length
+}
+
+// newChart returns a chart whose axis reaches at least from 0 to most, and a function that gives the place of a range.
+func newChart(most float64, write func(float64) string) (*chart, func(low, high float64) [2]float64) {
+	most = max(most, 0.001)
+	step := math.Pow(10, math.Floor(math.Log10(most/4)))
+	for _, factor := range []float64{2, 2.5, 2} { // steps of 1, 2, 5 or 10
+		if most/step > 4 {
+			step *= factor
+		}
+	}
+	steps := math.Ceil(most / step)
+	place := func(x float64) float64 { return math.Round(1000*x/step/steps) / 10 }
+	c := &chart{Ticks: []tick{{0, "0"}}}
+	for i := 1.0; i <= steps; i++ {
+		c.Ticks = append(c.Ticks, tick{place(i * step), write(i * step)})
+	}
+	return c, func(low, high float64) [2]float64 { return [2]float64{place(low), place(high - low)} }
+}
+
+// minutesChart shows the minutes a year, with the range of chance and the range of half to twice as many failures.
+func minutesChart(r *outage.Review, p outage.Promise) *chart {
+	low, high := r.Sensitivity[outage.Halved].Minutes[p], r.Sensitivity[outage.Doubled].Minutes[p]
+	most := slices.Max(high)
+	for _, t := range r.Topologies {
+		most = max(most, t.Promises[p].MinutesPerYear.High)
+	}
+	c, span := newChart(most, func(x float64) string { return fmt.Sprintf("%.4g", x) })
+	for i, t := range r.Topologies {
+		m := &t.Promises[p].MinutesPerYear
+		c.Bars = append(c.Bars, bar{Name: t.Name, Text: m.Range(), Dot: span(0, m.Total())[1], Thick: span(m.Low, m.High),
+			Thin: span(low[i], high[i]), Note: outage.Digits(low[i]) + " to " + outage.Digits(high[i])})
+	}
+	return c
+}
+
+// timesChart shows the times of writes in each healthy cluster.
+func timesChart(r *outage.Review) *chart {
+	most := 0.0
+	for _, t := range r.Topologies {
+		most = max(most, t.Notable()[0].Write.P99)
+	}
+	c, span := newChart(most, outage.Latency)
+	for _, t := range r.Topologies {
+		w := t.Notable()[0].Write
+		c.Bars = append(c.Bars, bar{Name: t.Name, Text: outage.Latency(w.P50), Note: "p99 " + outage.Latency(w.P99),
+			Dot: span(0, w.P50)[1], Thick: span(w.P50, w.P90), Thin: span(w.P50, w.P99)})
+	}
+	return c
+}

@@ -1,0 +1,136 @@
+package whatif
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/internal/scenario/dump"
+	"ksim/sim/api"
+)
+
+// absent says of each workload which of its pods do not serve, and why.
+func (t *tally) absent() map[string][]Absent {
+	list, seen := map[string][]Absent{}, map[string]bool{}
+	for _, obj := range t.world.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		name := t.workloadOf(pod)
+		seen[name] = true
+		if name == "" || t.counted[pod.UID] != nil {
+			continue
+		}
+		if why := t.why(pod); why != "" {
+			list[name] = append(list[name], Absent{api.KeyOf(pod).String(), why})
+		}
+	}
+	for _, g := range t.order {
+		if !seen[g.name] && strings.HasPrefix(g.name, "pod/") {
+			list[g.name] = []Absent{{strings.TrimPrefix(g.name, "pod/"), unreplaced(g.operator)}}
+		}
+	}
+	return list
+}
+
+// notReady returns the pods that are Ready in the real cluster and not in the copy, where nothing has happened yet.
+func (t *tally) notReady(d *dump.Dump) (list []Absent) {
+	for _, obj := range t.world.Objects(api.Pods) {
+		if pod := obj.(*corev1.Pod); d.WasReady(pod) && !serves(pod) {
+			list = append(list, Absent{api.KeyOf(pod).String(), t.why(pod)})
+		}
+	}
+	return list
+}
+
+// why says why a pod does not serve; "": another one takes its place.
+func (t *tally) why(pod *corev1.Pod) string {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
+			return c.Message
+		}
+	}
+	owner, node := metav1.GetControllerOfNoCopy(pod), pod.Spec.NodeName
+	dead := node != "" && !t.up[node]
+	switch {
+	case dead && owner == nil:
+		return unreplaced(dump.OperatorOf(pod))
+	case dead && owner.Kind == "StatefulSet":
+		return "a StatefulSet replaces a pod only after its node has confirmed that it ended, and a lost node cannot"
+	case dead && pod.DeletionTimestamp == nil:
+		return t.whyNotEvicted(pod)
+	case dead || pod.DeletionTimestamp != nil:
+		return ""
+	}
+	for _, s := range pod.Status.ContainerStatuses {
+		if s.State.Waiting != nil {
+			return strings.TrimSuffix(fmt.Sprintf("on %s: %s: %s", node, s.State.Waiting.Reason, s.State.Waiting.Message), ": ")
+		}
+	}
+	return "on " + node + ", not ready yet"
+}
+
+// whyNotEvicted says why a pod is still bound to its lost node.
+func (t *tally) whyNotEvicted(pod *corev1.Pod) string {
+	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	tolerates := api.Tolerating(pod.Spec.Tolerations, taint)
+	switch {
+	case !t.world.Etcd().Quorum:
+		return "etcd has no quorum, so nothing can be replaced"
+	case tolerates != nil && tolerates.TolerationSeconds == nil:
+		return "it tolerates the taint " + taint.Key + " without tolerationSeconds, so it is never evicted from a lost node"
+	case tolerates != nil && *tolerates.TolerationSeconds > usualToleration:
+		return fmt.Sprintf("it tolerates the taint %s for %d seconds, and is evicted only then", taint.Key,
+			*tolerates.TolerationSeconds)
+	}
+	return "no pods are evicted while most nodes of the cluster are lost"
+}
+
+// usualToleration is how many seconds pods stay on a lost node unless they say otherwise (DefaultTolerationSeconds).
+const usualToleration = 300
+
+// unreplaced says why nothing replaces a pod without a workload. operator: that of dump.OperatorOf.
+func unreplaced(operator string) string {
+	if operator != "" {
+		return "an operator would replace it, and none runs in the copy"
+	}
+	return "it belongs to no workload, so nothing replaces it"
+}
+
+// blocked returns the pods that a drain has left on a node, with the budgets that keep them there.
+func (t *tally) blocked(node string) []Blocked {
+	list := []Blocked{}
+	name := strings.TrimPrefix(node, "node/")
+	for _, obj := range t.world.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		owner := metav1.GetControllerOfNoCopy(pod)
+		if pod.Spec.NodeName != name || pod.DeletionTimestamp != nil ||
+			owner != nil && (owner.Kind == "DaemonSet" || owner.Kind == "Node") {
+			continue
+		}
+		for _, obj := range t.world.Objects(api.PodDisruptionBudgets) {
+			budget := obj.(*policyv1.PodDisruptionBudget)
+			if budget.Namespace != pod.Namespace || budget.Status.DisruptionsAllowed > 0 || !selects(budget, pod) {
+				continue
+			}
+			list = append(list, Blocked{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), wants(budget)})
+		}
+	}
+	return list
+}
+
+// wants says why a budget allows no eviction.
+func wants(budget *policyv1.PodDisruptionBudget) string {
+	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
+	if healthy < desired {
+		return fmt.Sprintf("wants %d healthy pods and has %d", desired, healthy)
+	}
+	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
+}
+
+func selects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+	return err == nil && selector.Matches(labels.Set(pod.Labels))
+}

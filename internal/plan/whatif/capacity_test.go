@@ -1,0 +1,171 @@
+package whatif_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/thorough"
+)
+
+// objects is the text of a dump. The first letter of a node's name is its zone.
+type objects struct{ strings.Builder }
+
+func (o *objects) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
+
+// nodes adds nodes with 4 CPUs.
+func (o *objects) nodes(names, resources, spec string) {
+	for _, name := range strings.Fields(names) {
+		o.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
+  topology.kubernetes.io/zone: %.1[1]s}}, spec: {%[3]s},
+  status: {allocatable: {cpu: "4", memory: 8Gi, pods: "20", %[2]s},
+  nodeInfo: {kubeletVersion: v1.36.0}, conditions: [{type: Ready, status: "True"}]}}`, name, resources, spec)
+	}
+}
+
+// pods adds a workload with a pod on each of the nodes; kind "": pods without a controller.
+func (o *objects) pods(kind, app, nodes, resources, spec string) {
+	owner := fmt.Sprintf("{apiVersion: apps/v1, kind: %s, name: %s, uid: %[2]s, controller: true}", kind, app)
+	if kind == "" {
+		owner = ""
+	}
+	if !strings.Contains(spec, "tolerations") {
+		spec = "tolerations: [" + evicted + "], " + spec
+	}
+	for i, node := range strings.Fields(nodes) {
+		o.add(`{apiVersion: v1, kind: Pod, metadata: {name: %[1]s-%[2]d, namespace: %[1]s, uid: %[1]s-%[2]d,
+  labels: {app: %[1]s}, ownerReferences: [%[3]s]}, spec: {nodeName: %[4]s, containers: [{name: a, image: a,
+  resources: {requests: {%[5]s}, limits: {%[5]s}}}], %[6]s},
+  status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`,
+			app, i, owner, node, resources, spec)
+	}
+}
+
+const evicted = "{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 300}"
+
+func (o *objects) read(t *testing.T) *dump.Dump {
+	t.Helper()
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(o.String())}}, dump.Options{})
+	require.NoError(t, err)
+	return d
+}
+
+// loseA looks on for only a minute: the capacity is counted after the evictions all the same.
+func (o *objects) loseA(t *testing.T) *whatif.Capacity {
+	t.Helper()
+	c, err := whatif.Measure(o.read(t), whatif.Event{Set: "lose", To: "zone/a"}, time.Minute, nil)
+	require.NoError(t, err)
+	return c.Capacity
+}
+
+// TestRoomInSmallPieces: after its DaemonSet a node has 3 CPUs, and takes one pod of 2. So each of the two lost pods
+// needs a new node, although the totals would do, and although the DaemonSet is known only by its pods.
+func TestRoomInSmallPieces(t *testing.T) {
+	var o objects
+	o.nodes("a1 a2 b1 b2 c1 c2", "", "")
+	o.nodes("c3", "", "unschedulable: true")
+	o.pods("DaemonSet", "agent", "a1 a2 b1 b2 c1 c2", "cpu: 1", "")
+	o.pods("ReplicaSet", "web", "a1 a2 b1 b2 c1 c2", "cpu: 2", "")
+	k := o.loseA(t)
+	assert.Equal(t, whatif.Amount{Requested: 12, Left: 12}, k.CPU)
+	assert.Equal(t, whatif.Amount{Requested: 6, Left: 76}, k.Pods)
+	assert.Equal(t, []whatif.Obstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
+		k.Waiting)
+	assert.Equal(t, 2, k.MoreNodes)
+	assert.True(t, k.Least)
+	assert.False(t, k.Fits)
+	for add, enough := range map[string]bool{whatif.Added("", k.Add): true, "b1": false} { // any order: each alone
+		c, err := whatif.Play(o.read(t), whatif.Event{Set: "lose", To: "zone/a", Add: add}, 10*time.Minute, nil)
+		require.NoError(t, err)
+		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
+	}
+}
+
+// TestEnoughRoomTakesNoFurtherRun: the lost pod fits beside the other one.
+func TestEnoughRoomTakesNoFurtherRun(t *testing.T) {
+	var o objects
+	o.nodes("a1 b1", "", "")
+	o.pods("ReplicaSet", "web", "a1 b1", "cpu: 2", "")
+	k := o.loseA(t)
+	assert.True(t, k.Fits)
+	assert.Zero(t, k.MoreNodes+k.Runs)
+}
+
+// TestPoolsAndPreemption: the only GPU is in the lost zone, so its pool is copied to the other one. The important pod
+// preempts one that nothing replaces; one more ordinary node saves that.
+func TestPoolsAndPreemption(t *testing.T) {
+	thorough.Skip(t)
+	var o objects
+	o.nodes("a1 b1", "", "")
+	o.nodes("a-gpu", "nvidia.com/gpu: 1", "taints: [{key: gpu, effect: NoSchedule}]")
+	o.pods("ReplicaSet", "train", "a-gpu", "nvidia.com/gpu: 1", "tolerations: [{key: gpu, operator: Exists}, "+evicted+"]")
+	o.pods("ReplicaSet", "shop", "a1", "cpu: 3", "priorityClassName: high, priority: 1000")
+	o.pods("", "tool", "b1", "cpu: 3", "")
+	k := o.loseA(t)
+	assert.Equal(t, []whatif.Addition{{Nodes: 1, CopyOf: "a-gpu", Zone: "b"}, {Nodes: 1, CopyOf: "b1", Zone: "b"}}, k.Add)
+	assert.Equal(t, []whatif.Amount{{Name: "nvidia.com/gpu", Requested: 1}}, k.Extended)
+	assert.Equal(t, 1, k.Preempted)
+	assert.Empty(t, k.Obstacles)
+}
+
+// TestWhatMoreNodesDoNotCure: there is room for all, and each workload but "honor" has a rule that is in the way.
+func TestWhatMoreNodesDoNotCure(t *testing.T) {
+	const all, zone = "a1 b1 c1", "topology.kubernetes.io/zone"
+	var o objects
+	o.nodes(all, "", "")
+	for _, app := range [][2]string{{"spread", ""}, {"honor", "nodeTaintsPolicy: Honor"},
+		{"domains", "nodeTaintsPolicy: Honor, minDomains: 3"}} {
+		o.pods("ReplicaSet", app[0], all, "", fmt.Sprintf(`topologySpreadConstraints: [{maxSkew: 1, topologyKey: %s,
+  whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: %s}}, %s}]`, zone, app[0], app[1]))
+	}
+	o.pods("ReplicaSet", "apart", all, "", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: `+zone+`, labelSelector: {matchLabels: {app: apart}}}]}}`)
+	o.pods("ReplicaSet", "pinned", "a1", "cpu: 1", "nodeSelector: {"+zone+": a}")
+	o.pods("ReplicaSet", "patient", "a1", "", "tolerations: [{operator: Exists}]")
+	o.pods("ReplicaSet", "counted", all, "", "")
+	o.add(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: three, namespace: counted},
+  spec: {hard: {count/pods: 3}}}`)
+	o.add(`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: two, namespace: apart},
+  spec: {minAvailable: 2, selector: {matchLabels: {app: apart}}}}`)
+	o.pods("StatefulSet", "db", "a1", "", "volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]")
+	o.add(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data-db-0, namespace: db, uid: claim},
+  spec: {accessModes: [ReadWriteOnce], volumeName: disk}, status: {phase: Bound}}`)
+	o.add(`{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: {accessModes: [ReadWriteOnce],
+  csi: {driver: disks, volumeHandle: disk}, claimRef: {name: data-db-0, namespace: db, uid: claim},
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: %s, operator: In, values: [a]}]}]}}},
+  status: {phase: Bound}}`, zone)
+	k := o.loseA(t)
+	found := map[string]string{}
+	for _, obstacle := range k.Obstacles {
+		found[obstacle.Workload[strings.LastIndex(obstacle.Workload, "/")+1:]+", "+obstacle.Rule] = obstacle.Why
+	}
+	want := map[string]string{"spread, spread": "With nodeTaintsPolicy: Honor",
+		"domains, spread":      "minDomains (3)",
+		"apart, anti-affinity": zone, "pinned, node affinity": zone + "=a", "patient, not evicted": "never evicted",
+		"counted, quota": "exceeded quota: three", "db, StatefulSet": "Terminating", "db, volume": zone + "=a"}
+	assert.Len(t, found, len(want), found)
+	for key, why := range want { // any order: each alone
+		assert.Contains(t, found[key], why, key)
+	}
+	assert.Equal(t, []whatif.Budget{{Name: "apart/two", Why: "2 of 2 healthy pods must stay"}}, k.Budgets)
+	assert.Equal(t, 7, k.Stuck)
+	assert.InDelta(t, 1, k.CPU.Stuck, 0)
+	assert.Zero(t, k.MoreNodes+k.Runs)
+}
+
+// TestDecisiveLosses: a cluster in one zone cannot outlast that zone, so its fullest nodes decide.
+func TestDecisiveLosses(t *testing.T) {
+	var o objects
+	o.nodes("a1 a2", "", "")
+	o.nodes("a3", "nvidia.com/gpu: 1", "")
+	o.pods("ReplicaSet", "web", "a1 a2 a2", "cpu: 1", "")
+	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.Decisive(o.read(t)))
+	o.nodes("b1", "", "")
+	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.Decisive(o.read(t)))
+}

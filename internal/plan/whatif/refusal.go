@@ -1,0 +1,160 @@
+package whatif
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario/dump"
+	"ksim/sim/api"
+	fwk "ksim/sim/controlplane/scheduler/framework"
+)
+
+// rules are the filters of the scheduler by the words of their messages, with the names that Obstacles give them. A
+// node that fails a later one was closer to taking the pod.
+var rules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
+	{"Pod's node affinity", "node affinity"}, {"free ports", "host port"}, {"Insufficient", "size"},
+	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},
+	{"pod affinity rules", "pod affinity"}, {"anti-affinity rules", "anti-affinity"}}
+
+// rank returns the place of a refusal among the rules, -1 for another one.
+func rank(s *fwk.Status) int {
+	message := strings.Join(s.Reasons, ", ")
+	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
+}
+
+// lack returns the most common reason why the nodes that a pod may use refuse it.
+func (p *packer) lack(pod *corev1.Pod) Obstacle {
+	if pod.Spec.NodeName != "" {
+		return p.obstacle(pod, "preemption", "it is preempted, and nothing replaces it")
+	}
+	says, counts := p.filter(pod), map[string]int{}
+	for _, node := range p.cache.Nodes() {
+		s := says(node)
+		if s == nil || !p.up[node.Name()] || s.Code != fwk.Unschedulable && rules[max(rank(s), 0)][1] != "size" {
+			continue
+		}
+		for _, reason := range s.Reasons {
+			counts[reason]++
+		}
+	}
+	if len(counts) == 0 {
+		return p.obstacle(pod, "node pool", "no node of the kind that it needs is left")
+	}
+	why := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
+	if resource, is := strings.CutPrefix(strings.Replace(why, "Too many", "Insufficient", 1), "Insufficient "); is {
+		return p.obstacle(pod, resource, why)
+	}
+	return p.obstacle(pod, rules[max(rank(&fwk.Status{Reasons: []string{why}}), 0)][1], "the nodes that have room "+
+		strings.TrimPrefix(why, "node(s) "))
+}
+
+// closest returns why the new node that comes closest does not take a pod; nil: one does.
+func (p *packer) closest(pod *corev1.Pod) *fwk.Status {
+	says := p.filter(pod)
+	closest := fwk.NewStatus(fwk.Unschedulable, "", "no zone is left in which nodes could be added")
+	for _, o := range p.offers {
+		s := says(o.empty)
+		if s == nil {
+			return nil
+		}
+		if rank(s) >= rank(closest) {
+			closest = s
+		}
+	}
+	return closest
+}
+
+// refusal names the rule that keeps a pod off every new node. If one takes it, the rule is "".
+func (p *packer) refusal(pod *corev1.Pod) Obstacle {
+	s := p.closest(pod)
+	if s == nil {
+		return Obstacle{}
+	}
+	if rank(s) < 0 {
+		return p.obstacle(pod, "scheduler", strings.Join(s.Reasons, ", "))
+	}
+	o := p.obstacle(pod, rules[rank(s)][1], "even on a new node: "+strings.Join(s.Reasons, ", "))
+	switch o.Rule {
+	case "node affinity":
+		o.Why = "no new node in a zone that is left matches " + selectorOf(pod)
+	case "volume":
+		p.findVolume(pod, &o)
+	case "spread":
+		o.Why = cmp.Or(p.whySpread(pod), o.Why)
+	case "anti-affinity":
+		for _, t := range fwk.RequiredAntiAffinityOf(pod) {
+			if t.TopologyKey != corev1.LabelHostname {
+				o.Why = "each " + t.TopologyKey + " that is left has a pod that it must avoid, running or Terminating"
+			}
+		}
+	}
+	return o
+}
+
+// selectorOf describes the nodes that a pod asks for.
+func selectorOf(pod *corev1.Pod) string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
+		all = append(all, key+"="+pod.Spec.NodeSelector[key])
+	}
+	if terms := dump.RequiredTerms(&pod.Spec); terms != nil {
+		all = append(all, described(terms))
+	}
+	return strings.Join(all, ", ")
+}
+
+func described(terms []corev1.NodeSelectorTerm) string {
+	var either []string
+	for _, term := range terms {
+		var all []string
+		for _, e := range slices.Concat(term.MatchExpressions, term.MatchFields) {
+			operator := strings.Replace(" "+string(e.Operator)+" ", " In ", "=", 1)
+			all = append(all, strings.TrimSpace(e.Key+operator+strings.Join(e.Values, "|")))
+		}
+		either = append(either, strings.Join(all, " and "))
+	}
+	return strings.Join(either, " or ")
+}
+
+// findVolume says which volume of the pod no new node reaches.
+func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
+	for i := range pod.Spec.Volumes {
+		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
+		claim := p.listers.PersistentVolumeClaim(pod.Namespace, name)
+		if claim == nil {
+			continue
+		}
+		v := p.listers.PersistentVolume(claim.Spec.VolumeName)
+		if v != nil && !slices.ContainsFunc(p.offers, func(n *offer) bool { return fwk.ReachesVolume(n.empty.Node(), v) }) {
+			o.Claim, o.Why = name, "its PersistentVolume is tied to "+described(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
+			return
+		}
+	}
+}
+
+// whySpread finds the constraint that keeps a pod off new nodes, and tries which change of it would let the pod in.
+func (p *packer) whySpread(pod *corev1.Pod) string {
+	honor := corev1.NodeInclusionPolicyHonor
+	for i, c := range pod.Spec.TopologySpreadConstraints {
+		changed := pod.DeepCopy()
+		own := &changed.Spec.TopologySpreadConstraints[i]
+		lets := func() bool { s := p.closest(changed); return s == nil || rank(s) > rank(p.closest(pod)) }
+		what := fmt.Sprintf("its topology spread constraint has maxSkew %d over %s", c.MaxSkew, c.TopologyKey)
+		if own.NodeTaintsPolicy = &honor; lets() {
+			return what + ", and the lost nodes still count as a domain. With nodeTaintsPolicy: Honor they would not"
+		}
+		if own.MinDomains = nil; c.MinDomains != nil && lets() {
+			return fmt.Sprintf("%s, and fewer domains are left than minDomains (%d). Lower that, and use "+
+				"nodeTaintsPolicy: Honor", what, *c.MinDomains)
+		}
+		if own.WhenUnsatisfiable = corev1.ScheduleAnyway; lets() {
+			return what + ", and no domain that is left may take a pod. With whenUnsatisfiable: ScheduleAnyway one would"
+		}
+	}
+	return ""
+}

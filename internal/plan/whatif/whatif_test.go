@@ -1,0 +1,310 @@
+package whatif_test
+
+import (
+	"compress/gzip"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario/condition"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/thorough"
+)
+
+// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+func init() { debug.SetGCPercent(400) }
+
+// realCluster is what kubectl printed of a cluster with 27 nodes and 223 pods.
+func realCluster(t *testing.T) *dump.Dump {
+	t.Helper()
+	file, err := os.Open("../../scenario/dump/testdata/cluster.yaml.gz")
+	require.NoError(t, err)
+	defer file.Close()
+	text, err := gzip.NewReader(file)
+	require.NoError(t, err)
+	data, err := io.ReadAll(text)
+	require.NoError(t, err)
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: data}}, dump.Options{})
+	require.NoError(t, err)
+	return d
+}
+
+// after is what a person finds out with the file alone.
+type after struct {
+	wanted int
+	back   bool
+	why    string // of one that is not back
+}
+
+// TestLossOfThreeNodes: the answer is the one that follows from the file by hand. Of every pod on the node the workload
+// is one short. Nobody notices for 40 to 55 s (grace period 50 s since the last heartbeat, which is up to 10 s old, and
+// a look each 5 s), the pods tolerate the taint for 300 s, and new ones start in a few seconds.
+func TestLossOfThreeNodes(t *testing.T) {
+	const confirmed = "a lost node cannot"
+	d := realCluster(t)
+	for node, want := range map[string]map[string]after{
+		// Its pods ask for 0.25 to 0.7 CPUs and 0.5 to 3 GiB, and may run anywhere: every other worker but two has room.
+		"node/worker-5": {
+			"deployment/batch/batch-worker":     {8, true, ""},
+			"deployment/monitoring/grafana":     {1, true, ""},
+			"deployment/platform/config-server": {1, true, ""},
+			"deployment/platform/sessions":      {3, true, ""},
+			"deployment/shop/cart":              {6, true, ""},
+			"deployment/shop/catalog":           {8, true, ""},
+		},
+		// No two pods of payments may be in one zone, and there are three of each. The lost pod stays Terminating, and so
+		// its zone stays taken, though six of the seven other workers there have room.
+		"node/worker-12": {
+			"deployment/batch/batch-worker":      {8, true, ""},
+			"deployment/monitoring/alertmanager": {3, true, ""},
+			"deployment/shop/orders":             {6, true, ""},
+			"deployment/shop/payments":           {3, false, "20 node(s) didn't match pod anti-affinity rules"},
+			"pod/ops/tool-3":                     {1, false, "nothing replaces it"},
+		},
+		// Only the kubelet of worker-22 could confirm that postgres-2 is gone.
+		"node/worker-22": {
+			"statefulset/data/postgres":       {3, false, confirmed},
+			"deployment/platform/users":       {3, true, ""},
+			"deployment/shop/cart":            {6, true, ""},
+			"deployment/shop/checkout":        {4, true, ""},
+			"deployment/shop/recommendations": {4, true, ""},
+			"deployment/shop/search":          {4, true, ""},
+		},
+	} {
+		c, err := whatif.Play(d, whatif.Event{Set: "lose", To: node}, 10*time.Minute, nil)
+		require.NoError(t, err)
+		assert.Len(t, c.Workloads, len(want), node)
+		for _, w := range c.Workloads {
+			expected, known := want[w.Name]
+			if !assert.True(t, known, "%s: %s", node, w.Name) {
+				continue
+			}
+			assert.Equal(t, expected.wanted, w.Wanted, w.Name)
+			assert.Equal(t, expected.wanted-1, w.Lowest, w.Name)
+			assert.Equal(t, expected.back, w.Recovers, w.Name)
+			if expected.back {
+				assert.Empty(t, w.NotRescheduled, w.Name)
+				assert.InDelta(t, 350, w.Below, 10, w.Name)
+			} else if assert.Len(t, w.NotRescheduled, 1, w.Name) {
+				assert.Contains(t, w.NotRescheduled[0].Why, expected.why, w.Name)
+				assert.EqualValues(t, 600, w.Below, w.Name)
+			}
+			if w.Wanted == 1 {
+				assert.Equal(t, w.Below, w.Down, w.Name)
+			}
+		}
+	}
+}
+
+// TestWhatRanRunsInTheCopy: a pod that does not come up there would be left out of the answer. Its node has the files
+// and sockets that it mounts, its volume is attached before any node is lost, and some nodes run Windows.
+func TestWhatRanRunsInTheCopy(t *testing.T) {
+	const pod = `
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: %[1]s, namespace: default, uid: %[1]s}
+spec: {nodeName: %[1]s, containers: [{name: a, image: a}], %[2]s}
+status: {phase: Running, podIP: 10.0.0.1, conditions: [{type: Ready, status: "True"}]}
+---
+apiVersion: v1
+kind: Node
+metadata: {name: %[1]s, uid: n-%[1]s}
+status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSystem: %[3]s, kubeletVersion: v1.36.0},
+  conditions: [{type: Ready, status: "True"}]}`
+	text := fmt.Sprintf(pod, "files", `volumes: [{name: a, hostPath: {path: /etc/agent.conf, type: File}},
+  {name: b, hostPath: {path: /var/run/agent.sock, type: Socket}}]`, "linux") +
+		fmt.Sprintf(pod, "disk", "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]", "linux") +
+		fmt.Sprintf(pod, "iis", "os: {name: windows}", "windows") +
+		fmt.Sprintf(pod, "patient", "tolerations: [{operator: Exists}]", "linux")
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{})
+	require.NoError(t, err)
+	c, err := whatif.Play(d, whatif.Event{Set: "lose", To: "node/patient"}, 10*time.Minute, nil)
+	require.NoError(t, err)
+	assert.Empty(t, c.NotReady)
+	require.Len(t, c.Workloads, 1)
+	assert.Contains(t, c.Workloads[0].NotRescheduled[0].Why, "nothing replaces it")
+}
+
+// TestDrainOfAnOldRelease: before v1.20 kubectl drain had another flag for pods with an emptyDir.
+func TestDrainOfAnOldRelease(t *testing.T) {
+	const text = `{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s}, status: {allocatable: {cpu: "1",
+  memory: 1Gi, pods: "9"}, nodeInfo: {kubeletVersion: v1.18.0}, conditions: [{type: Ready, status: "True"}]}}
+`
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(fmt.Sprintf(text, "a") + "---\n" +
+		fmt.Sprintf(text, "b") + `---
+{apiVersion: v1, kind: Pod, metadata: {name: web-x, namespace: default, uid: x, labels: {app: web}, ownerReferences: [
+  {apiVersion: apps/v1, kind: ReplicaSet, name: web, uid: web, controller: true}]}, spec: {nodeName: a,
+  containers: [{name: a, image: a}], volumes: [{name: a, emptyDir: {}}]},
+  status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`)}}, dump.Options{})
+	require.NoError(t, err)
+	c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/a"}, time.Minute, nil)
+	require.NoError(t, err)
+	assert.Empty(t, c.BlockedDrains)
+	require.Len(t, c.Workloads, 1, "the pod has moved")
+	assert.True(t, c.Workloads[0].Recovers)
+}
+
+// TestPairsAreThoseThatHoldAWorkload: of the workloads with two pods or more, these stand on two workers only.
+func TestPairsAreThoseThatHoldAWorkload(t *testing.T) {
+	d := realCluster(t)
+	assert.Equal(t, []string{
+		"node/worker-14,node/worker-23", // ml-scoring
+		"node/worker-15,node/worker-18", // report-gen
+		"node/worker-14,node/worker-24", // metrics
+		"node/worker-15,node/worker-2",  // tracing
+		"node/worker-20,node/worker-4",  // notifications
+	}, d.Pairs())
+	assert.Len(t, d.Workers(5), 5)
+	all, left := whatif.Events(d)
+	assert.Len(t, all, 24+3+5+3+24)
+	assert.Zero(t, left)
+}
+
+// TestDrainWaitsForABudget: config-server has one pod, and its budget wants one. All others leave at once.
+func TestDrainWaitsForABudget(t *testing.T) {
+	c, err := whatif.Play(realCluster(t), whatif.Event{Set: "drain", To: "node/worker-5"}, time.Minute, nil)
+	require.NoError(t, err)
+	assert.Equal(t, []whatif.Blocked{{Pod: "platform/config-server-86c855d7bb-998xv",
+		Workload: "deployment/platform/config-server", Budget: "platform/config-server",
+		Why: "1 of 1 healthy pods must stay"}}, c.BlockedDrains)
+	assert.Len(t, c.Workloads, 5)
+	for _, w := range c.Workloads {
+		assert.True(t, w.Recovers && w.Below < 10, w.Name)
+	}
+}
+
+// TestMaintenance: a budget wants all three pods of redis. So a node with one of them comes last, and its drain ends
+// after the commands of the plan. While a control plane is off, etcd has two of three members.
+func TestMaintenance(t *testing.T) {
+	thorough.Skip(t)
+	d := realCluster(t)
+	var cases []*whatif.Case
+	for _, node := range []string{"worker-16", "worker-5", "worker-14", "cp-1"} {
+		c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/" + node}, 10*time.Second, nil)
+		require.NoError(t, err)
+		cases = append(cases, c)
+	}
+	p, err := whatif.Maintain(d, cases, 2*time.Minute, nil)
+	require.NoError(t, err)
+	var order []string
+	for _, s := range p.Stages {
+		order = append(order, s.Node)
+		assert.Empty(t, s.Failed, s.Node)
+		assert.InDelta(t, 150, s.Took, 15, s.Node) // two minutes off, and the time to boot
+	}
+	assert.Equal(t, []string{"cp-1", "worker-14", "worker-16", "worker-5"}, order)
+	assert.Equal(t, []string{"data/redis"}, p.Stages[2].Budgets)
+	assert.Contains(t, p.First, "kubectl scale statefulset redis -n data --replicas 4")
+	assert.Equal(t, []string{"kubectl scale statefulset redis -n data --replicas 3"}, p.Last)
+	require.Len(t, p.Stages[0].Exposed, 1)
+	assert.Equal(t, "etcd", p.Stages[0].Exposed[0].Workload)
+	assert.InDelta(t, 140, p.Stages[0].Exposed[0].To-p.Stages[0].Exposed[0].From, 10)
+	var tight []string
+	for _, e := range p.Stages[1].Exposed {
+		tight = append(tight, e.Workload)
+	}
+	assert.Contains(t, tight, "deployment/batch/ml-scoring") // two pods, one of them here
+	assert.Contains(t, p.NeverSpare, "statefulset/data/redis")
+	for _, w := range p.Workloads {
+		assert.True(t, w.Recovers || w.Name == "pod/ops/tool-2", w.Name)
+		assert.NotEqual(t, "deployment/platform/config-server", w.Name, "its new pod is ready before the old one goes")
+	}
+
+	// without the commands for redis its budget holds the drain, and the plan says so
+	cases[0].BlockedDrains = nil
+	p, err = whatif.Maintain(d, cases[:1], 2*time.Minute, nil)
+	require.NoError(t, err)
+	assert.Contains(t, p.Stages[0].Failed, "redis-2")
+}
+
+// TestMaintenanceOfAllWorkers: a budget blocks the drain of every worker, so there is no other one for the pods.
+func TestMaintenanceOfAllWorkers(t *testing.T) {
+	const node = `{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s}, status: {allocatable: {cpu: "1",
+  memory: 1Gi, pods: "9"}, nodeInfo: {kubeletVersion: v1.36.0}, conditions: [{type: Ready, status: "True"}]}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: web-%[1]s, namespace: default, uid: pod-%[1]s, labels: {app: web},
+  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: web-1, uid: set, controller: true}]},
+  spec: {nodeName: %[1]s, containers: [{name: a, image: a}]},
+  status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
+---
+`
+	const rest = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: default, uid: web},
+  spec: {replicas: 2, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
+  spec: {containers: [{name: a, image: a}]}}}}
+---
+{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: web-1, namespace: default, uid: set, labels: {app: web},
+  ownerReferences: [{apiVersion: apps/v1, kind: Deployment, name: web, uid: web, controller: true}]},
+  spec: {replicas: 2, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
+  spec: {containers: [{name: a, image: a}]}}}}
+---
+{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web, namespace: default},
+  spec: {minAvailable: 2, selector: {matchLabels: {app: web}}}}`
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(fmt.Sprintf(node, "a") + fmt.Sprintf(node, "b") +
+		rest)}}, dump.Options{})
+	require.NoError(t, err)
+	var cases []*whatif.Case
+	for _, node := range []string{"a", "b"} {
+		c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/" + node}, 10*time.Second, nil)
+		require.NoError(t, err)
+		require.Len(t, c.BlockedDrains, 1)
+		cases = append(cases, c)
+	}
+	p, err := whatif.Maintain(d, cases, time.Minute, nil)
+	require.NoError(t, err)
+	assert.Equal(t, "kubectl scale deployment web -n default --replicas 3", p.First[0])
+	assert.Equal(t, []string{"kubectl scale deployment web -n default --replicas 2"}, p.Last)
+	require.Len(t, p.Stages, 2)
+	for _, s := range p.Stages {
+		assert.Empty(t, s.Failed, s.Node)
+	}
+}
+
+// TestRequirements are conditions over the fields of a case.
+func TestRequirements(t *testing.T) {
+	c := &whatif.Case{Lost: "zone/a", BlockedDrains: []whatif.Blocked{},
+		Workloads: []whatif.Workload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
+	for text, want := range map[string]bool{
+		`workloads.all(w, w.down < 60)`:                             true,
+		`workloads.all(w, w.below < 60 && w.lowest > 0)`:            false,
+		`workloads.all(w, w.lowest * 2 >= w.wanted)`:                false,
+		`blockedDrains.size() == 0 || drained == "node/x"`:          true,
+		`!lost.startsWith("zone/") || workloads.size() == 0`:        false,
+		`workloads.all(w, w.wanted - w.lowest < 2 || w.wanted > 2)`: true,
+	} {
+		r, issues := condition.OverFields[whatif.Case](text)
+		require.Empty(t, issues, text)
+		assert.Equal(t, condition.Value{Holds: want}, r.Of(c), text)
+	}
+	r, issues := condition.OverFields[whatif.Case]("workloads[1].down < 60")
+	require.Empty(t, issues)
+	assert.Contains(t, r.Of(c).Err, "index out of bounds: 1")
+	for text, want := range map[string]string{"1 +": "mismatched input", "lost": "want a condition",
+		"pods.size() > 0":                "there are: blockedDrains, capacity, drained, lost, notReady, run, workloads",
+		"workloads.all(w, w.dwn < 60)":   `undefined field 'dwn' (did you mean "down"?)`,
+		"workloads.all(w, w.down < '1')": "a number is compared with text"} {
+		_, issues := condition.OverFields[whatif.Case](text)
+		require.NotEmpty(t, issues, text)
+		assert.Contains(t, issues[0].Message, want, text)
+	}
+}
+
+func TestTheWorstComesFirst(t *testing.T) {
+	var cases []*whatif.Case
+	for lost, w := range map[string]whatif.Workload{ // any order: they are sorted
+		"whole": {Name: "deployment/shop/web", Wanted: 2, Lowest: 0, Below: 100},
+		"half":  {Name: "deployment/shop/web", Wanted: 2, Lowest: 1, Below: 100},
+		"bare":  {Name: "pod/shop/web", Wanted: 1, Lowest: 0, Below: 100, Down: 100},
+	} {
+		cases = append(cases, &whatif.Case{Lost: lost, Workloads: []whatif.Workload{w}})
+	}
+	whatif.Sort(cases)
+	assert.Equal(t, []string{"whole", "half", "bare"}, []string{cases[0].Lost, cases[1].Lost, cases[2].Lost})
+}

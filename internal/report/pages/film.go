@@ -1,0 +1,179 @@
+package pages
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// Film is a run as data for the script, and for ksim run -o film: what there was, and when each became something else.
+// Times are in seconds. Its parts are lists, not maps by name, so that thousands of pods stay small.
+type Film struct {
+	Name     string              `json:"name,omitempty"` // this one and those down to the seed come with the story
+	Title    string              `json:"title,omitempty"`
+	Cluster  string              `json:"cluster,omitempty"`
+	Seed     uint64              `json:"seed,omitempty"`
+	Length   float64             `json:"length"`
+	Acts     []moment            `json:"acts"` // of the outside world
+	Machines []machine           `json:"machines"`
+	Leaders  map[string][]moment `json:"leaders"` // by component: the machines that lead, "" for none
+	Pods     []pod               `json:"pods"`
+	Waits    []bar               `json:"waits"` // for a node, and the setting
+	Probes   []probe             `json:"probes"`
+	Story    []scene             `json:"story,omitempty"` // a page has it as text
+}
+
+type machine struct {
+	Name   string   `json:"name"`
+	Zone   string   `json:"zone,omitempty"`
+	Does   string   `json:"does,omitempty"`   // if it is no Node: etcd
+	Power  []moment `json:"power"`            // up, down
+	Ready  []moment `json:"ready,omitempty"`  // of its Node: True, False, Unknown, Deleted; none: it is no Node
+	Cordon []moment `json:"cordon,omitempty"` // cordoned, ""
+}
+
+type pod struct {
+	Name     string      `json:"name"`
+	Workload string      `json:"workload"`
+	Hue      int         `json:"hue,omitempty"`
+	System   bool        `json:"system,omitempty"` // it belongs to the cluster itself
+	Node     string      `json:"node"`             // "" if it never had one
+	On       float64     `json:"on"`               // when it was assigned to the node
+	Gone     float64     `json:"gone,omitempty"`
+	Replaces string      `json:"replaces,omitempty"` // the pod whose place it took
+	Moments  []podMoment `json:"is"`
+}
+
+type probe struct {
+	Name string `json:"name"`
+	Bars []bar  `json:"bars"` // when requests failed, or none was sent
+}
+
+// scene is an entry of the story: its time, its subject, the lines ([tone, text]), and the command that did it, if one
+// did.
+type scene [4]any
+
+// moment is a time and what begins then.
+type moment [2]any
+
+// podMoment is a time, what kubectl shows as the pod's status from then on, and 1 if it gets requests.
+type podMoment [3]any
+
+// bar is from when, until when, what kind of thing was so, in short and in full.
+type bar [5]any
+
+// hues is how many colours tell workloads apart. chosen: more look alike; names stand in the bars.
+const hues = 8
+
+// FilmOf returns a run as data, without its story.
+func FilmOf(run *story.Run) *Film {
+	f := &Film{Length: run.Duration.Seconds(), Leaders: map[string][]moment{}, Acts: []moment{}, Machines: []machine{},
+		Pods: []pod{}, Waits: []bar{}, Probes: []probe{}}
+	if run.Before == nil {
+		return f
+	}
+	round := func(t time.Duration) float64 { return math.Round(100*t.Seconds()) / 100 }
+	at := func(t sim.Time) float64 { return round(min(max(t.Sub(run.Start), 0), run.Duration+time.Second)) }
+	for i := range run.Steps {
+		f.Acts = append(f.Acts, moment{round(run.Steps[i].T), story.HeadlineOf(&run.Steps[i])})
+	}
+	f.machines(run, at)
+	replaced := run.Replaced()
+	var workloads []string
+	for _, p := range run.Pods {
+		hue := slices.Index(workloads, p.Family())
+		if hue < 0 {
+			hue, workloads = len(workloads), append(workloads, p.Family())
+		}
+		one := pod{Name: p.Name[strings.LastIndexByte(p.Name, '/')+1:], Node: p.Node, On: at(p.Scheduled),
+			Workload: p.Family(), Hue: hue % hues, System: strings.HasPrefix(p.Name, "pod/kube-system/"),
+			Replaces: replaced[p.Name], Moments: []podMoment{}}
+		if gone := p.Gone.Sub(run.Start); gone < run.Duration {
+			one.Gone = at(p.Gone)
+		}
+		for _, s := range p.States {
+			one.Moments = append(one.Moments, podMoment{at(s.T), s.Status, map[bool]int{true: 1}[s.Ready]})
+		}
+		f.Pods = append(f.Pods, one)
+	}
+	for _, w := range run.NodeWaits() {
+		f.Waits = append(f.Waits, bar{round(w.From), round(w.To), w.Node, w.State + " " + w.Setting, w.Setting})
+	}
+	for i := range run.Traffic {
+		t := &run.Traffic[i]
+		one := probe{Name: t.Name, Bars: []bar{}}
+		for _, s := range run.Silences(t) {
+			one.Bars = append(one.Bars, bar{round(s.From), round(s.To), "off", "none sent", t.From + " " + s.State})
+		}
+		for j := range t.Spells {
+			s := &t.Spells[j]
+			kind, text := "fails", "all fail"
+			if s.Failed < s.Sent {
+				kind, text = "partly", story.Share(s)+" fail"
+			}
+			one.Bars = append(one.Bars, bar{round(s.From), round(s.To), kind, text, story.Reasons(s)})
+		}
+		f.Probes = append(f.Probes, one)
+	}
+	return f
+}
+
+func (f *Film) machines(run *story.Run, at func(sim.Time) float64) {
+	index := map[string]int{"admin": -1}
+	add := func(name, zone, does string) {
+		if _, known := index[name]; !known {
+			index[name] = len(f.Machines)
+			f.Machines = append(f.Machines, machine{Name: name, Zone: zone, Does: does, Power: []moment{}})
+		}
+	}
+	for _, m := range run.Before.Machines {
+		does := ""
+		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") &&
+			!slices.Contains(m.Processes, "kube-apiserver") {
+			does = "load balancer of the API"
+		} else if !slices.Contains(m.Processes, "kubelet") && slices.Contains(m.Processes, "etcd") {
+			does = "etcd"
+		}
+		add(m.Name, m.Zone, does)
+	}
+	for _, c := range run.Changes {
+		now := moment{at(c.T), c.State}
+		switch c.What {
+		case "leader":
+			f.Leaders[c.Name] = append(f.Leaders[c.Name], now)
+		case "machine", "cordon", "node":
+			if add(c.Name, "", ""); index[c.Name] < 0 {
+				continue
+			}
+			m := &f.Machines[index[c.Name]]
+			states := map[string]*[]moment{"machine": &m.Power, "cordon": &m.Cordon, "node": &m.Ready}[c.What]
+			*states = append(*states, now)
+		}
+	}
+}
+
+// Tell adds the story to the film of a run.
+func (f *Film) Tell(run *story.Run) *Film {
+	f.Name, f.Title, f.Cluster, f.Seed = run.Name, run.Title, run.Cluster, run.Seed
+	opening := [][2]string{}
+	for _, line := range story.Opening(run) {
+		opening = append(opening, [2]string{"plain", line})
+	}
+	f.Story = []scene{{0, "ready", opening, ""}}
+	for _, s := range story.Tell(run) {
+		one, lines := scene{math.Round(100*s.T.Seconds()) / 100, s.Who, nil, ""}, [][2]string{}
+		if s.Step != nil {
+			one[1], one[3] = story.HeadlineOf(s.Step), s.Step.Command
+		}
+		for _, line := range s.Lines {
+			lines = append(lines, [2]string{toneOf(line.Tone), line.Text})
+		}
+		one[2] = lines
+		f.Story = append(f.Story, one)
+	}
+	return f
+}

@@ -1,0 +1,265 @@
+package story
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario"
+)
+
+// Diff says what a change of settings has changed: how the figures of a scenario's run differ from those of the
+// unchanged scenario. Its JSON is the key "comparison" of ksim run.
+type Diff struct {
+	Seeds       int          `json:"seeds"`   // how many runs of each scenario were compared
+	Medians     bool         `json:"medians"` // the values are medians of all these runs, not those of the first
+	Differences []Difference `json:"differences"`
+}
+
+// Difference is a figure that differs between the unchanged and the changed scenario.
+type Difference struct {
+	Name   string `json:"name"`
+	Unit   string `json:"unit"` // time, span, latency, count or result
+	Before Amount `json:"before"`
+	Now    Amount `json:"now"`
+	// Confirmed is set if the figure differs in the same way with every seed. If not, it may differ by chance: another
+	// setting also shifts random timers, and may give the cluster other leaders.
+	Confirmed bool `json:"confirmed"`
+}
+
+// Baseline runs a scenario without the settings that the user has changed, to compare both.
+type Baseline struct {
+	// Play runs each of the scenarios with the seed at the same index.
+	Play func(all []*scenario.Scenario, seeds []uint64) ([]*Run, error)
+	// Hurried compares only as many runs as the caller has, without further seeds that tell effects from chance.
+	Hurried bool
+}
+
+// Errors of Baseline.Compare that say why there is nothing to compare with.
+var (
+	ErrInvalidUnchanged = errors.New("the scenario is not valid without --set")
+	ErrLargeUnchanged   = fmt.Errorf("the unchanged cluster has more than %d workers; ksim sweep compares settings at "+
+		"any size", maxBaselineWorkers)
+)
+
+const (
+	// confirmingSeeds is how many runs of each scenario are compared to tell the effect of a setting from chance.
+	confirmingSeeds = 5
+	// A run with more events than this takes over a second, and is not repeated for that purpose.
+	cheapRunEvents = 100_000
+	// A scenario with more workers than this is not run unchanged as well, which might take minutes and gigabytes.
+	maxBaselineWorkers = 100
+)
+
+// Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
+// several runs it compares medians. The error is ErrInvalidUnchanged, ErrLargeUnchanged, or that of Play.
+func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
+	original, err := s.Unchanged()
+	if err != nil {
+		return nil, ErrInvalidUnchanged
+	}
+	if len(original.Spec.Workers) > maxBaselineWorkers {
+		return nil, ErrLargeUnchanged
+	}
+	asked := len(changed)
+	var seeds []uint64
+	for i := range max(asked, confirmingSeeds) {
+		seeds = append(seeds, changed[0].Seed+uint64(i))
+	}
+	unchanged, err := b.Play(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
+	if err != nil {
+		return nil, err
+	}
+	diff := newDiff(unchanged, changed, asked > 1)
+	further := seeds[asked:]
+	cheap := max(unchanged[0].Log.Len(), changed[0].Log.Len()) <= cheapRunEvents
+	if len(further) == 0 || b.Hurried || !cheap || len(diff.Differences) == 0 {
+		return diff, nil
+	}
+
+	n := len(further)
+	both := slices.Concat(slices.Repeat([]*scenario.Scenario{original}, n), slices.Repeat([]*scenario.Scenario{s}, n))
+	more, err := b.Play(both, slices.Repeat(further, 2))
+	if err != nil {
+		return nil, err
+	}
+	return newDiff(slices.Concat(unchanged, more[:n]), slices.Concat(changed, more[n:]), asked > 1), nil
+}
+
+// newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same length,
+// at least 1. The values shown are those of the first pair, or medians; the other runs tell effects from chance.
+func newDiff(unchanged, changed []*Run, medians bool) *Diff {
+	before, now := figuresOf(unchanged), figuresOf(changed)
+	diff := &Diff{Seeds: len(changed), Medians: medians, Differences: []Difference{}}
+	for _, figure := range comparableFigures(before[0], now[0]) {
+		was, is := amountsOf(before, &figure), amountsOf(now, &figure)
+		if len(was) == 0 || len(is) == 0 {
+			continue
+		}
+		d := Difference{Name: figure.Name, Unit: figure.Unit, Before: was[0], Now: is[0]}
+		if medians {
+			d.Before, d.Now = medianOf(was), medianOf(is)
+		}
+		if d.noticeable() {
+			d.Confirmed = len(was) > 1 && len(is) > 1 && separated(was, is)
+			diff.Differences = append(diff.Differences, d)
+		}
+	}
+	return diff
+}
+
+// figuresOf measures each run. Steps come after the probes, because they are what the user sees of a run.
+func figuresOf(runs []*Run) [][]Outcome {
+	var all [][]Outcome
+	for _, run := range runs {
+		probes := 0
+		if run.Duration > 0 {
+			probes = len(trafficOutcomes(run))
+		}
+		all = append(all, slices.Insert(measure(run), probes, stepOutcomes(run)...))
+	}
+	return all
+}
+
+func findFigure(figures []Outcome, id string) *Outcome {
+	return first(figures, func(o *Outcome) bool { return o.id() == id })
+}
+
+// comparableFigures returns the figures of either run, without those that are redundant in both.
+func comparableFigures(before, now []Outcome) []Outcome {
+	all := slices.Clone(now)
+	for _, figure := range before {
+		if same := findFigure(all, figure.id()); same != nil {
+			same.redundant = same.redundant && figure.redundant
+		} else {
+			all = append(all, figure)
+		}
+	}
+	return slices.DeleteFunc(all, func(o Outcome) bool { return o.redundant })
+}
+
+// amountsOf returns the values of a figure in the runs that have it.
+func amountsOf(runs [][]Outcome, figure *Outcome) []Amount {
+	var amounts []Amount
+	for _, figures := range runs {
+		if found := findFigure(figures, figure.id()); found != nil {
+			amount := found.Amount
+			if strings.HasPrefix(amount.None, notByTheEnd) {
+				amount.None = notByTheEnd // without what is still wrong, which varies
+			}
+			amounts = append(amounts, amount)
+		} else if figure.Unit == unitResult {
+			amounts = append(amounts, Amount{None: commandNotRun})
+		}
+	}
+	return amounts
+}
+
+// compareAmounts orders amounts by their values. Those without a value come last.
+func compareAmounts(a, b Amount) int {
+	return cmp.Or(cmp.Compare(a.None, b.None), cmp.Compare(a.Value, b.Value))
+}
+
+func medianOf(amounts []Amount) Amount {
+	return slices.SortedFunc(slices.Values(amounts), compareAmounts)[len(amounts)/2]
+}
+
+// separated reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
+// of that is 1 in 126.
+func separated(a, b []Amount) bool {
+	below := func(low, high []Amount) bool {
+		return compareAmounts(slices.MaxFunc(low, compareAmounts), slices.MinFunc(high, compareAmounts)) < 0
+	}
+	return below(a, b) || below(b, a)
+}
+
+// noticeable reports whether the values are far enough apart to be of interest. The limits are heuristics: they leave
+// out what a reader would call the same.
+func (d Difference) noticeable() bool {
+	if d.Before.None != "" || d.Now.None != "" {
+		return d.Before.None != d.Now.None
+	}
+	apart, larger := math.Abs(d.Before.Value-d.Now.Value), max(d.Before.Value, d.Now.Value)
+	switch d.Unit {
+	case unitTime:
+		return apart >= 2
+	case unitSpan:
+		return apart >= 0.5 && apart >= 0.03*larger
+	case unitLatency:
+		return apart >= 0.001 && apart >= 0.25*larger
+	}
+	return apart >= 1 && apart >= 0.03*larger
+}
+
+// large reports whether a noticeable difference is more than the timers of a cluster usually cause: heartbeats come
+// every 10 s, and nodes are checked every 5 s.
+func (d Difference) large() bool {
+	if d.Before.None != "" || d.Now.None != "" {
+		return true
+	}
+	apart, larger := math.Abs(d.Before.Value-d.Now.Value), max(d.Before.Value, d.Now.Value)
+	switch d.Unit {
+	case unitTime:
+		return apart > 20
+	case unitSpan:
+		return apart > 20 || apart > 2 && apart > 0.25*larger
+	case unitLatency:
+		return apart > 0.5*larger
+	}
+	return apart > 0.25*larger
+}
+
+// brokeStep reports whether the difference is a step that succeeded before and does not now.
+func (d Difference) brokeStep() bool { return d.Before.None == commandSucceeded }
+
+// Text writes the difference for people: "writes unavailable: 4 min 30 s before, 2 s now".
+func (d Difference) Text() string {
+	side := func(a Amount, when string) string {
+		switch {
+		case a.None == didNotHappen && when == "before":
+			return "not in the unchanged run"
+		case a.None == didNotHappen:
+			return a.None
+		case a.None == "" && d.Unit == unitTime && a.Value > 0:
+			return "at " + a.Text(d.Unit) + " " + when
+		}
+		return a.Text(d.Unit) + " " + when
+	}
+	return d.Name + ": " + side(d.Before, "before") + ", " + side(d.Now, "now")
+}
+
+// Lines returns the comparison for people, in a few lines. The lines in the tone Explain are caveats.
+func (d *Diff) Lines() []Line {
+	const most, mostUnconfirmed = 10, 3
+	var lines, unconfirmed []Line
+	anyConfirmed := slices.ContainsFunc(d.Differences, func(d Difference) bool { return d.Confirmed })
+	for _, difference := range d.Differences {
+		switch {
+		case difference.Confirmed, d.Seeds == 1 && difference.large():
+			lines = append(lines, Line{Plain, difference.Text()})
+		case difference.large(), !anyConfirmed:
+			unconfirmed = append(unconfirmed, Line{Explain, difference.Text() + " (may be chance)"})
+		}
+	}
+	if more := len(lines) - most; more > 0 {
+		lines = append(lines[:most], Line{Explain, fmt.Sprintf("and %d more, which -o json lists", more)})
+	}
+	if len(lines) == 0 {
+		lines = append(lines, Line{Plain, "no clear difference in outages, recovery times or the success of commands"})
+	}
+	lines = append(lines, unconfirmed[:min(len(unconfirmed), mostUnconfirmed)]...)
+	if slices.ContainsFunc(d.Differences, Difference.brokeStep) {
+		lines = append(lines, Line{Explain, "a step no longer succeeds, so the rest may not be the same experiment"})
+	}
+	switch {
+	case len(d.Differences) == 0:
+	case d.Seeds == 1:
+		lines = append(lines, Line{Explain, "from one run of each; ksim run --runs 5 tells effects from chance"})
+	case d.Medians:
+		lines = append(lines, Line{Explain, fmt.Sprintf("medians of %d runs of each", d.Seeds)})
+	}
+	return lines
+}

@@ -1,0 +1,58 @@
+package story
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
+)
+
+// runsWithOutages returns a run for each outage of the probe writes, in seconds.
+func runsWithOutages(seconds ...int) []*Run {
+	var runs []*Run
+	for _, s := range seconds {
+		probe := runner.TrafficResult{Name: "writes", Failed: s, Every: time.Second,
+			Spells: []runner.Spell{{Gap: time.Duration(s) * time.Second}}}
+		runs = append(runs, &Run{Duration: time.Hour, Before: &Snapshot{}, After: &Snapshot{},
+			Traffic: []runner.TrafficResult{probe}})
+	}
+	return runs
+}
+
+func textOfDiff(before, now []*Run, medians bool) string {
+	var lines []string
+	for _, line := range newDiff(before, now, medians).Lines() {
+		lines = append(lines, strings.ReplaceAll(line.Text, layout.NBSP, " "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
+	before := runsWithOutages(20, 22, 18, 25, 21)
+	assert.Equal(t, "writes unavailable: 20 s before, 15 s now",
+		textOfDiff(before, runsWithOutages(15, 17, 14, 12, 16), false))
+	assert.Equal(t, "no clear difference in outages, recovery times or the success of commands\n"+
+		"writes unavailable: 20 s before, 15 s now (may be chance)",
+		textOfDiff(before, runsWithOutages(15, 17, 19, 12, 16), false))
+	assert.Equal(t, "writes unavailable: 21 s before, 15 s now\nmedians of 5 runs of each",
+		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), true))
+}
+
+func TestAComparisonOfSingleRunsSaysSo(t *testing.T) {
+	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
+		"from one run of each; ksim run --runs 5 tells effects from chance",
+		textOfDiff(runsWithOutages(270), runsWithOutages(2), false))
+}
+
+func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
+	before, now := runsWithOutages(1, 1), runsWithOutages(1, 1)
+	for _, run := range before {
+		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, Ended: time.Minute, Line: 7}}
+	}
+	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, was not run now\n"+
+		"a step no longer succeeds, so the rest may not be the same experiment", textOfDiff(before, now, false))
+}

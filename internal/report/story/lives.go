@@ -1,0 +1,428 @@
+package story
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/report/history"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/table"
+	"ksim/sim/cluster/truth"
+)
+
+// memory is what the topics may use to tell a run: all of it, up to its end, so that they can also say what did not
+// happen.
+type memory struct {
+	*States
+	pods     map[string]*PodLife // by name in the trace; the latest of those with the same name
+	placed   map[string][]int    // by node, the places of its pods in the run's list
+	replaces map[*PodLife]*PodLife
+	next     map[*PodLife]*PodLife   // the pod that took the place of another
+	owners   map[string]string       // their names as people know them
+	about    map[string][]*sim.Event // by the object or the second object, in order
+	shown    bool                    // what kubectl shows of lost pods: it is told once
+}
+
+func remember(run *Run) *memory {
+	m := &memory{States: run.States(), pods: map[string]*PodLife{}, placed: map[string][]int{},
+		replaces: map[*PodLife]*PodLife{}, next: map[*PodLife]*PodLife{}, owners: map[string]string{},
+		about: map[string][]*sim.Event{}}
+	for i, p := range run.Pods {
+		m.pods[p.Name] = p
+		m.placed[p.Node] = append(m.placed[p.Node], i)
+		m.owners[p.Owner] = cmp.Or(m.owners[p.Owner], p.Workload)
+	}
+	for e := range each(run.Trace) {
+		if e.Level < sim.Story {
+			continue
+		}
+		for _, object := range []string{e.Object, e.Related} {
+			if object != "" {
+				m.about[object] = append(m.about[object], e)
+			}
+		}
+	}
+	m.match()
+	return m
+}
+
+// said returns the events of a reason that speak of an object, in order.
+func (m *memory) said(reason, object string) []*sim.Event {
+	return only(m.about[object], func(e *sim.Event) bool { return e.Reason == reason })
+}
+
+// match finds the pod that each new pod replaces: the first lost pod of the same owner that has no replacement yet. In
+// a StatefulSet it is the pod of the same name, in a DaemonSet the pod on the same node.
+func (m *memory) match() {
+	lost := map[string][]*PodLife{} // by owner, in the order of their loss, without those already replaced
+	first := func(a, b *PodLife) int { return cmp.Compare(a.lost(), b.lost()) }
+	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
+		scaledAway := slices.ContainsFunc(m.said("SuccessfulDelete", p.Name), func(e *sim.Event) bool {
+			return kind(e.Object) == "replicaset"
+		})
+		if p.lost() != never && !scaledAway {
+			lost[p.Owner] = append(lost[p.Owner], p)
+		}
+	}
+	for _, p := range m.run.Pods {
+		if p.Created <= m.run.Start || p.Owner == "" {
+			continue
+		}
+		left := lost[p.Owner]
+		i := slices.IndexFunc(left, func(o *PodLife) bool {
+			return o != p && o.lost() <= p.Created && (kind(p.Owner) != "statefulset" || o.Name == p.Name) &&
+				(kind(p.Owner) != "daemonset" || o.Node == p.Node)
+		})
+		if i >= 0 {
+			m.replaces[p], m.next[left[i]] = left[i], p
+			lost[p.Owner] = slices.Delete(left, i, i+1)
+		}
+	}
+}
+
+// workload returns the name by which people know the owner of pods: web for replicaset/default/web-7c9d.
+func (m *memory) workload(owner string) string {
+	name := short(owner)
+	if i := strings.LastIndexByte(name, '-'); i > 0 && kind(owner) == "replicaset" {
+		name = name[:i]
+	}
+	return cmp.Or(m.owners[owner], name)
+}
+
+// on returns the pods on nodes at a time, in the order in which they appeared.
+func (m *memory) on(nodes []string, t sim.Time) []*PodLife {
+	var places []int
+	for _, node := range nodes {
+		places = append(places, m.placed[node]...)
+	}
+	slices.Sort(places)
+	var pods []*PodLife
+	for _, i := range slices.Compact(places) {
+		if p := m.run.Pods[i]; p.Scheduled <= t && p.Gone > t {
+			pods = append(pods, p)
+		}
+	}
+	return pods
+}
+
+// since converts a time of the trace to the time since the scenario's start.
+func (m *memory) since(t sim.Time) time.Duration { return t.Sub(m.run.Start) }
+
+// unplaced returns the event that says why no node took a new pod at first, nil if one did.
+func (m *memory) unplaced(p *PodLife) *sim.Event {
+	for _, e := range m.said("FailedScheduling", p.Name) {
+		if p.Created > m.run.Start && e.T.Sub(p.Created) < soon && p.Scheduled.Sub(p.Created) > soon {
+			return e
+		}
+	}
+	return nil
+}
+
+// events yields what has a place in the story. The kubelet says NodeReady, or NodeNotReady, when it begins to send its
+// new status: that event has the time at which the API heard of it, and is left out if it never did.
+func (m *memory) events() iter.Seq[*sim.Event] {
+	return func(yield func(*sim.Event) bool) {
+		for e := range each(m.run.Trace) {
+			reported := e.Reason == "NodeNotReady" && e.Component == "kubelet"
+			if (reported || e.Reason == "NodeReady") && len(m.run.Changes) > 0 {
+				e = m.heard(e)
+			}
+			if e != nil && e.T >= m.run.Start && e.Level >= sim.Story && kind(e.Object) != "scenario" &&
+				kind(e.Object) != "traffic" && !healthCheck(e) && // traffic is told by spells, with what became of it
+				!yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// heard returns what a kubelet says of its node with the time at which the API heard of it, nil if it never did, or
+// knew that the node is not Ready.
+func (m *memory) heard(e *sim.Event) *sim.Event {
+	next := never
+	for _, o := range slices.Backward(m.said(e.Reason, e.Object)) {
+		if o.Seq > e.Seq {
+			next = o.T
+		}
+	}
+	before := "True"
+	for _, c := range m.of[[2]string{"node", short(e.Object)}] {
+		if (c.State == "True") == (e.Reason == "NodeReady") && c.T > m.run.Start && c.T >= e.T && c.T < next {
+			if c.State != "True" && before != "True" {
+				return nil
+			}
+			then := *e
+			then.T = c.T
+			return &then
+		}
+		before = c.State
+	}
+	return nil
+}
+
+// cancelled is how a TaintManagerEviction takes an eviction back.
+const cancelled = "Cancelled"
+
+// Change is a moment at which the true state of something became another.
+type Change struct {
+	T    sim.Time
+	What string // see the list of states
+	Name string // of the machine or node, or what is led
+	// State is, for a machine: up, down; its fault: as truth.Machine.Wrong has them, or ""; its address: the shared one
+	// that it has, or ""; a node: True, False, Unknown, Deleted; its cordon: cordoned or ""; an API server,
+	// api: ready, not ready; a leader: the machines that
+	// lead; forgotten: how many confirmed writes etcd has lost; restored, a pod that a backup of etcd has brought back:
+	// its version.
+	State string
+}
+
+// Unknown is the state of what the reader must find out.
+const Unknown = "?"
+
+// nodeDeleted is the state of a node that the API no longer has.
+const nodeDeleted = "Deleted"
+
+// never stands for a moment of a pod's life that did not come.
+const never = sim.Time(1<<63 - 1)
+
+// PodLife is a pod with the moments of its life.
+type PodLife struct {
+	Name     string // as in the trace: pod/default/web-1
+	Node     string // "" while it is unscheduled
+	Owner    string // the object that controls it, as in the trace: replicaset/default/web-7c9d; "" for none
+	Workload string // web for a pod of Deployment web; the pod's own name if it is bare
+	Running  bool   // containers, as far as the kubelet has said
+	Waits    string // why it is not up; "" if it is
+	Waited   string // and why it was not at the start
+	mounts   bool   // it has volumes that may be missing, not only its token
+	// How long it tolerates a node that is unreachable, or not ready; forever.
+	Unreachable, NotReady time.Duration
+
+	Created, Scheduled, Ready, Marked, Gone sim.Time
+	Ended                                   sim.Time // by its phase, as when a kubelet evicts it; 0: it has not
+	States                                  []PodMoment
+}
+
+// PodMoment is when a pod became something else to whoever asks the API.
+type PodMoment struct {
+	T      sim.Time
+	Status string // as kubectl shows it: Running, Terminating
+	Ready  bool   // it gets requests
+}
+
+// last is what it is at the end.
+func (p *PodLife) last() PodMoment { return p.States[len(p.States)-1] }
+
+// lost is when its controller had to do without it.
+func (p *PodLife) lost() sim.Time {
+	if p.Ended > 0 {
+		return min(p.Ended, p.Marked)
+	}
+	return p.Marked
+}
+
+// Recorder watches a run's true state from the scenario's start on, so that a report can say when pods became ready and
+// were gone, which no event tells. Look is to be called between two events of the simulation, the more often the
+// better.
+type Recorder struct {
+	world   truth.World
+	seen    truth.Changes
+	begun   bool
+	now     sim.Time
+	changes []Change
+	state   map[[2]string]string
+	pods    []*PodLife
+	known   map[string]*PodLife // by namespace and name, those that are there
+	before  *Snapshot
+	sharing []truth.Machine // that share an address
+	history *history.History
+	whole   bool // somebody looks back
+}
+
+// NewRecorder begins to watch a run that has just begun. It keeps every version of each object only if somebody looks
+// back.
+func NewRecorder(run *runner.Run, whole bool) *Recorder {
+	w := run.Cluster.World()
+	r := &Recorder{world: w, state: map[[2]string]string{}, known: map[string]*PodLife{}, before: TakeSnapshot(w),
+		whole: whole}
+	r.sharing = only(r.before.Machines, func(m truth.Machine) bool {
+		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
+	})
+	r.history = history.New(w, whole, map[*api.Resource]func(string, api.Object){api.Pods: r.lookAtPod,
+		api.Nodes: r.lookAtNode})
+	r.Look(run.Start)
+	r.complaints()
+	for _, p := range r.pods {
+		p.Waited = p.Waits
+	}
+	run.Watch = r.Look
+	return r
+}
+
+// complaints notes which pods wait for a volume: only Event objects say that.
+func (r *Recorder) complaints() {
+	const waits = "waiting for a volume: "
+	begins := func(p *PodLife) bool { // and gives no other reason
+		return p != nil && p.There() && !p.Running && (p.Waits == "" || strings.HasPrefix(p.Waits, waits)) &&
+			(p.mounts || r.now.Sub(p.Created) > time.Minute) && r.state[[2]string{"machine", p.Node}] == "up"
+	}
+	if !slices.ContainsFunc(r.pods, begins) {
+		return
+	}
+	for _, object := range r.world.Objects(api.Events) {
+		e := object.(*corev1.Event)
+		p := r.known[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name]
+		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume") {
+			p.Waits = waits + e.Message
+		}
+	}
+}
+
+// Look notes what has changed since the last look.
+func (r *Recorder) Look(now sim.Time) {
+	changes := r.world.Changes()
+	if r.begun && changes.Total == r.seen.Total {
+		return
+	}
+	r.now = now
+	fresh := func(i truth.Input) bool { return !r.begun || changes.Of[i] != r.seen.Of[i] }
+	if fresh(truth.Power) {
+		for _, m := range r.world.Machines() {
+			r.set("machine", m.Name, map[bool]string{true: "up", false: "down"}[m.Up])
+		}
+	}
+	if fresh(truth.Faults) {
+		for _, m := range r.before.Machines {
+			r.set("fault", m.Name, strings.Join(r.world.Inspect(m.Name).Wrong, "; "))
+		}
+	}
+	if fresh(truth.Machines) {
+		for _, m := range r.sharing {
+			r.set("address", m.Name, strings.Join(r.world.Inspect(m.Name).Addresses, " "))
+		}
+	}
+	r.history.Look(now, fresh)
+	if fresh(truth.APIReadyState) {
+		for _, s := range r.world.APIReady() {
+			r.set("api", s.Machine, map[bool]string{true: "ready", false: "not ready"}[s.Ready])
+		}
+	}
+	if fresh(truth.EtcdLeader) {
+		etcd := r.world.Etcd()
+		r.set("leader", "etcd", etcd.Leader)
+		r.set("forgotten", "etcd", strconv.FormatInt(etcd.Forgotten, 10))
+	}
+	if fresh(truth.LeadersState) {
+		for _, component := range lockedComponents {
+			r.set("leader", component, strings.Join(r.world.Leaders(component), " "))
+		}
+	}
+	r.seen, r.begun = *changes, true
+}
+
+// set notes what something is. That it is nothing is news only if it was something, or of a leader.
+func (r *Recorder) set(what, name, state string) {
+	key := [2]string{what, name}
+	if was, known := r.state[key]; was == state && (known || what != "leader") {
+		return
+	}
+	r.state[key] = state
+	r.changes = append(r.changes, Change{r.now, what, name, state})
+}
+
+func (r *Recorder) lookAtNode(key string, object api.Object) {
+	node, there := object.(*corev1.Node)
+	if !there {
+		r.set("node", key[1:], nodeDeleted)
+		return
+	}
+	r.set("node", node.Name, Readiness(node))
+	r.set("cordon", node.Name, map[bool]string{true: "cordoned"}[node.Spec.Unschedulable])
+}
+
+func (r *Recorder) lookAtPod(key string, object api.Object) {
+	p, now := r.known[key], r.now
+	if object == nil {
+		if p != nil {
+			p.Gone = now
+			delete(r.known, key)
+		}
+		return
+	}
+	pod := object.(*corev1.Pod)
+	if p == nil {
+		p = &PodLife{Name: api.EventName(pod), Created: now, Scheduled: never, Ready: never, Marked: never, Gone: never,
+			Unreachable: tolerates(pod, corev1.TaintNodeUnreachable), NotReady: tolerates(pod, corev1.TaintNodeNotReady)}
+		p.Owner, p.Workload = ownerOf(pod)
+		p.mounts = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
+		})
+		if r.known[key] = p; !ofProbe(p.Name) {
+			r.pods = append(r.pods, p)
+		}
+	}
+	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	p.Node, p.Waits = pod.Spec.NodeName, ""
+	p.Running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Running != nil
+	})
+	if !ready {
+		p.Waits = WaitsFor(pod)
+	}
+	if r.begun && p.States == nil && ready { // nobody creates such a pod
+		r.set("restored", p.Name, pod.ResourceVersion)
+	}
+	moment := PodMoment{now, table.PodStatus(pod), ready}
+	if len(p.States) == 0 || p.last().Status != moment.Status || p.last().Ready != ready {
+		p.States = append(p.States, moment)
+	}
+	begin(&p.Scheduled, p.Node != "", now)
+	begin(&p.Ready, ready, now)
+	begin(&p.Marked, pod.DeletionTimestamp != nil, now)
+	succeeded := pod.Status.Phase == corev1.PodSucceeded && kind(p.Owner) != "job" // which wants that
+	if p.Ended == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
+		p.Ended = now
+	}
+}
+
+// ownerOf returns the object that controls a pod, and the name of the workload that people know.
+func ownerOf(pod *corev1.Pod) (owner, workload string) {
+	by := metav1.GetControllerOf(pod)
+	switch {
+	case by == nil:
+		return "", pod.Name
+	case by.Kind == "Node":
+		return "node/" + by.Name, by.Name
+	}
+	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // a Deployment names its ReplicaSets so
+	return strings.ToLower(by.Kind) + "/" + pod.Namespace + "/" + by.Name, strings.TrimSuffix(by.Name, version)
+}
+
+// begin sets a moment when what it stands for holds for the first time.
+func begin(moment *sim.Time, holds bool, now sim.Time) {
+	if holds && *moment == never {
+		*moment = now
+	}
+}
+
+// Fill puts what was recorded into a run that has ended.
+func (r *Recorder) Fill(run *Run) {
+	r.complaints()
+	run.Before, run.After = r.before, TakeSnapshot(r.world)
+	run.Changes, run.Pods = r.changes, r.pods
+	if r.whole {
+		run.History = r.history
+	}
+}

@@ -1,0 +1,279 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// Rank says how much it matters to somebody who waits: what users notice first, then applications, then the cluster.
+type Rank uint8
+
+// The ranks, the most important first.
+const (
+	Everything   Rank = iota // nothing can be changed
+	Users                    // requests
+	Applications             // pods and their workloads
+	Cluster                  // nodes and the control plane, and what somebody does to them
+	Rest
+)
+
+// Coming is something that will happen.
+type Coming struct {
+	T       time.Duration // since the start
+	Object  string        // that it is about, as the trace names it: node/worker-1, traffic/users; "": several, or none
+	What    string        // worker-1 becomes NotReady
+	Setting string        // that decides when; "" if none does
+	Value   time.Duration // of the setting; 0 if unknown
+	Act     bool          // a step of the scenario, with its command as What
+	Rank    Rank
+}
+
+// Next tells what happens after a time in a run that was played beyond it, in the order of time. Of what happens to a
+// pod again and again, only the next time is told.
+func Next(run *Run, at time.Duration) []Coming {
+	n := &outlook{memory: remember(run), at: at, known: map[string]bool{}}
+	for s := range each(run.Steps) {
+		step := n.add(run.Start.Add(s.T), Users, "", "$ "+FirstLine(s.Command), "")
+		step.Act, step.Setting = true, "the scenario"
+	}
+	n.requests()
+	n.events()
+	n.complete()
+	times := map[string]int{}
+	all := slices.DeleteFunc(n.tell(), func(c Coming) bool {
+		most := 2 // chosen: what happens for the third time will go on
+		if c.Rank == Applications || kind(c.Object) == "service" {
+			most = 1
+		}
+		if c.T > at {
+			times[c.What]++
+		}
+		return c.T <= at || !c.Act && times[c.What] > most
+	})
+	slices.SortStableFunc(all, func(a, b Coming) int {
+		return cmp.Or(cmp.Compare(a.T.Truncate(time.Microsecond), b.T.Truncate(time.Microsecond)),
+			actsFirst(a.Act, b.Act), cmp.Compare(a.Rank, b.Rank))
+	})
+	return all
+}
+
+// FirstLine returns the first line that says something.
+func FirstLine(command string) string {
+	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
+	return first
+}
+
+// outlook gathers what happens after a time.
+type outlook struct {
+	*memory
+	at    time.Duration
+	all   []*future
+	known map[string]bool // pods whose creation the loss of others tells
+}
+
+// future is what will be so of one or several objects.
+type future struct {
+	Coming
+	says  string // what one of them does, as agree takes it
+	names []string
+}
+
+// add says something of an object; "": its name says it. Those to which the same happens within a second share a line.
+func (o *outlook) add(at sim.Time, rank Rank, object, name, says string) *future {
+	t := max(o.since(at), 0)
+	i := slices.IndexFunc(o.all, func(f *future) bool {
+		return says != "" && f.says == says && f.Rank == rank && t-f.T < time.Second
+	})
+	if i < 0 {
+		i = len(o.all)
+		o.all = append(o.all, &future{says: says, Coming: Coming{T: t, Object: object, Rank: rank}})
+	}
+	f := o.all[i]
+	if !slices.Contains(f.names, name) {
+		f.names = append(f.names, name)
+	}
+	return f
+}
+
+// tell puts the names before what will happen to them.
+func (o *outlook) tell() []Coming {
+	told := make([]Coming, 0, len(o.all))
+	for _, f := range o.all {
+		names, n := Names(f.names), len(f.names)
+		if kind(f.Object) == "pod" && f.Rank == Applications && n > 2 {
+			names = Count(n, "pod")
+		}
+		if f.What = strings.TrimSpace(names + " " + agree(n, f.says)); n > 1 {
+			f.Object = ""
+		}
+		told = append(told, f.Coming)
+	}
+	return told
+}
+
+// requests tells when requests next begin to fail, and when they succeed again for longer than a minute.
+func (o *outlook) requests() {
+	for t := range each(o.run.Traffic) {
+		var next *runner.Spell
+		const calm = time.Minute // chosen: requests that succeed for so long are well again
+		for _, s := range t.Spells {
+			switch {
+			case s.To <= o.at || s.Sent == 1 || !s.Fails(o.at):
+			case next == nil:
+				next = &s
+			case s.From-next.To < calm:
+				next.To, next.Open = s.To, s.Open
+			}
+		}
+		if next == nil {
+			continue
+		}
+		add := func(at time.Duration, what string) {
+			o.add(o.run.Start.Add(at), Users, "traffic/"+t.Name, t.Name+": "+what, "")
+		}
+		if _, failed := next.Between(next.From, o.at); next.From > o.at || failed == 0 {
+			what := "some requests fail"
+			if next.Failed == next.Sent && (next.Open || next.To-next.From >= shortSpell) {
+				what = "no request succeeds any more"
+			}
+			add(max(next.From, o.at+1), what)
+		}
+		if !next.Open && next.To+calm < o.run.Duration {
+			add(next.To, "every request succeeds again")
+		}
+	}
+}
+
+// events tells the events of the story, but for what a step does at once: the step tells it. What follows from an
+// earlier one, such as the end of a pause, is to come.
+func (o *outlook) events() {
+	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some reach the API late
+	for _, e := range slices.SortedStableFunc(o.memory.events(), byTime) {
+		at, cause := e.T, o.run.event(e.Cause)
+		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.Created <= e.T {
+			at = p.lost() // a slow etcd takes a while to write what was decided
+		}
+		if p := o.pods[e.Related]; p != nil && e.Reason == "SuccessfulCreate" && p.Scheduled.Sub(p.Created) <= soon {
+			at = max(at, p.Scheduled) // it is told where the pod goes
+		}
+		acted := e.Level == sim.Fault && (isTyped(e) || cause == nil || e.T.Sub(cause.T) < sameAct)
+		if acted || at == never || o.since(at) <= o.at || o.healed(e) {
+			continue
+		}
+		if e.Reason == "FullDisruption" && o.At("leader", e.Component, e.T).State != e.Machine {
+			continue // it was paused, and another has taken its place
+		}
+		rank, name, says := o.ahead(e)
+		if says == "" || e.Reason == "SteppedDown" && o.At("leader", "etcd", e.T.Add(-time.Second)).State != short(e.Object) {
+			continue // the last: another has been for long
+		}
+		if f := o.add(at, rank, e.Object, name, says); len(f.names) == 1 && e.Setting != "" {
+			f.Setting, f.Value = e.Setting, e.Wait
+		}
+	}
+}
+
+// complete tells when workloads that lack pods next have all of them again, for more than a moment.
+func (o *outlook) complete() {
+	if o.run.Before == nil || o.run.After == nil {
+		return
+	}
+	for w := range each(o.run.After.Workloads) {
+		if !slices.Contains(o.run.Before.Workloads, *w) {
+			continue // it was scaled, and may have been complete with another number
+		}
+		over := func(p Period) bool { return p.To <= o.at }
+		if left := slices.DeleteFunc(o.shortages(w), over); len(left) > 0 && left[0].To != Never {
+			what := w.Name + Say(w.Wanted, " has {its pod|all its {n} pods} again")
+			o.add(o.run.Start.Add(left[0].To), Applications, w.Name, what, "")
+		}
+	}
+}
+
+// ahead returns how much an event that is to come matters, the name that it is told with, and what will happen to it;
+// "": nothing that anybody waits for, or another event tells it.
+func (o *outlook) ahead(e *sim.Event) (rank Rank, name, says string) {
+	p, known := phraseOf(e)
+	ranks := []string{"users", "applications", "cluster", "rest"}
+	rank = Users + Rank(max(slices.Index(ranks, p.Rank), 0))
+	about := e.Object
+	if e.Reason == "SuccessfulCreate" || e.Reason == "SuccessfulDelete" {
+		about = e.Related
+	}
+	name, says = short(about), fill(p.Next, e)
+	switch kind(about) {
+	case "pod":
+		pod := o.pods[about]
+		if pod == nil || system(pod) || o.arriving(e) {
+			return 0, "", ""
+		}
+		name, says = pod.Nick(), o.fate(pod, e, says)
+	case "lease", "endpoints", "configmap": // the lock of a component, by release
+		if name = short(e.Related); e.How == "Released" && !o.idle(e) {
+			return 0, "", ""
+		}
+	case "process", "service": // process/cp-2/kube-scheduler
+		name = "the " + properName(name) + " on " + strings.Split(e.Object, "/")[1]
+	case "controller": // only that for nodes has something to say
+		name = "evictions"
+	case "job":
+		name = "Job " + name
+	case "persistentvolume": // whose name is long and says nothing
+		name = "a volume"
+	}
+	if !known {
+		return Rest, name + ":", "{" + sentence(e) + "|" + sentence(e) + "}"
+	}
+	return rank, name, says
+}
+
+// fate says what an event means for a pod; says is what it says of any.
+func (o *outlook) fate(p *PodLife, e *sim.Event, says string) string {
+	waits := func(p *PodLife) bool { return p.Scheduled.Sub(p.Created) > soon }
+	switch e.Reason {
+	case "SuccessfulCreate", "Scheduled":
+		switch created := e.Reason == "SuccessfulCreate"; {
+		case created && o.known[p.Name]:
+			return ""
+		case created && waits(p):
+			return "{is created, and waits|are created, and wait} for a node"
+		}
+		return "{goes|go} to " + p.Node
+	case "TaintManagerEviction", "NodeControllerEviction":
+		next := o.next[p]
+		switch {
+		case e.How == cancelled:
+			return ""
+		case p.bare():
+			return "is deleted, nothing replaces {it|them}"
+		case kind(p.Owner) == "statefulset":
+			return "is marked for deletion, not replaced before {it is|they are} gone"
+		case next == nil:
+			return "is deleted"
+		}
+		if o.known[next.Name] = true; waits(next) {
+			return "is deleted, {a new one waits|new ones wait} for a node"
+		}
+		return "{is replaced on " + next.Node + "|are replaced}"
+	}
+	return says
+}
+
+func system(p *PodLife) bool { return namespace(p.Name) == "kube-system" }
+
+// Nick is a short name of the pod: web-..nn7g9.
+func (p *PodLife) Nick() string {
+	name, family := short(p.Name), p.Family()
+	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {
+		return family + "-.." + name[i+1:]
+	}
+	return name
+}
+
+// HeadlineOf returns what a step does in a few words: its own headline, or the first line of its command.
+func HeadlineOf(s *runner.StepResult) string { return cmp.Or(s.Headline(), FirstLine(s.Command)) }

@@ -1,0 +1,106 @@
+package story
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/cluster/truth"
+)
+
+// TestNextTellsWhatComes plays scenarios to their end, and asks at a moment in the middle what comes. Read the file
+// aloud: each line must be true at its time.
+func TestNextTellsWhatComes(t *testing.T) {
+	var text strings.Builder
+	for _, m := range []struct {
+		scenario string
+		at       time.Duration
+	}{{"node-failure", 80 * time.Second}, {"quorum-loss", 80 * time.Second}, {"crashloop-budget", 140 * time.Second},
+		{"wrong-image", 80 * time.Second}, {"volume-six-minutes", 80 * time.Second}, {"countdown", 70 * time.Second}} {
+		source, err := scenario.Builtin(m.scenario)
+		require.NoError(t, err)
+		s, err := scenario.Parse(source)
+		require.NoError(t, err)
+		played, err := Play(s, s.OwnSeed(), runner.Options{Quiet: true})
+		require.NoError(t, err)
+		fmt.Fprintf(&text, "%s at %s\n", m.scenario, scenario.Clock(m.at))
+		for _, c := range Next(played, m.at) {
+			assert.Greater(t, c.T, m.at)
+			fmt.Fprintf(&text, "  %5s  %s", scenario.Clock(c.T.Truncate(time.Second)), c.What)
+			if c.Setting != "" {
+				fmt.Fprintf(&text, "  (%s)", strings.TrimSuffix(fmt.Sprintf("%s %s", c.Setting, c.Value), " 0s"))
+			}
+			fmt.Fprintln(&text)
+		}
+		effects, faults := Troubles(played, played, false)
+		for _, trouble := range append(effects, faults...) {
+			fmt.Fprintf(&text, "  still  %s\n", trouble.Explained())
+		}
+	}
+	golden(t, "next.txt", []byte(text.String()))
+}
+
+// TestWhatStaysLostIsTold: pods that have failed and have no controller, and pods that a controller has not created.
+func TestWhatStaysLostIsTold(t *testing.T) {
+	life := func(name, owner, workload, status string, ready bool) *PodLife {
+		return &PodLife{Name: "pod/default/" + name, Owner: owner, Workload: workload, Node: "worker-1",
+			Marked: never, Gone: never, States: []PodMoment{{0, status, ready}}}
+	}
+	failed := life("lonely", "", "lonely", "Evicted", false)
+	failed.Ended = 1
+	agent := life("agent-x", "daemonset/default/agent", "agent", "Running", true)
+	runs := life("log-x", "daemonset/default/log", "log", "Running", true) // on a node whose containerd has stopped
+	runs.Node, runs.Unreachable = "worker-2", forever
+	run := &Run{Duration: time.Minute, Pods: []*PodLife{failed, agent, runs},
+		Changes: []Change{{What: "node", Name: "worker-1", State: "True"}, {What: "node", Name: "worker-2", State: "False"},
+			{What: "api", Name: "cp-1", State: "ready"}},
+		Before: &Snapshot{}, After: &Snapshot{Etcd: truth.Etcd{Quorum: true, Leader: "cp-1"},
+			Workloads: []Workload{{Name: "agent", Namespace: "default", Wanted: 2}}}}
+	for _, component := range lockedComponents {
+		run.Changes = append(run.Changes, Change{What: "leader", Name: component, State: "cp-1"})
+	}
+	var lines []string
+	effects, _ := Troubles(run, run, false)
+	for _, trouble := range effects {
+		lines = append(lines, trouble.Explained())
+	}
+	assert.Equal(t, []string{"1 of 3 pods is not ready: lonely has failed, and nothing replaces it",
+		"agent has 1 of 2 pods", "worker-2 is NotReady"}, lines)
+}
+
+// TestAWorkloadIsCompleteForMoreThanAMoment: while a rollout swaps pods, all may be there for a second.
+func TestAWorkloadIsCompleteForMoreThanAMoment(t *testing.T) {
+	at := func(seconds int) sim.Time { return sim.Time(seconds) * sim.Time(time.Second) }
+	pod := &PodLife{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web",
+		Marked: never, Gone: never, States: []PodMoment{{0, "Pending", false}, {at(10), "Running", true},
+			{at(12), "Running", false}, {at(40), "Running", true}}}
+	there := &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}
+	next := Next(&Run{Duration: time.Minute, Pods: []*PodLife{pod}, Before: there, After: there}, 5*time.Second)
+	require.Len(t, next, 1)
+	assert.Equal(t, "web has its pod again", next[0].What)
+	assert.Equal(t, 40*time.Second, next[0].T)
+}
+
+// TestAnEvictionIsToldWhenItIsWritten: with a slow etcd, that is later than it was decided. Why the new pod has no
+// node, nobody has said.
+func TestAnEvictionIsToldWhenItIsWritten(t *testing.T) {
+	at := func(seconds int) sim.Time { return sim.Time(seconds) * sim.Time(time.Second) }
+	pod := func(name string, created, marked sim.Time) *PodLife {
+		return &PodLife{Name: "pod/default/" + name, Owner: "replicaset/default/web", Workload: "web",
+			Created: created, Scheduled: created, Marked: marked, Gone: never, States: []PodMoment{{created, "Running", true}}}
+	}
+	lost, waits := pod("web-1", 0, at(30)), pod("web-2", at(31), never)
+	waits.Scheduled = never
+	next := Next(&Run{Duration: time.Minute, Pods: []*PodLife{lost, waits}, Trace: []sim.Event{{Seq: 1, T: at(10),
+		Reason: "TaintManagerEviction", Object: lost.Name, Level: sim.Story}}}, 5*time.Second)
+	require.Len(t, next, 1)
+	assert.Equal(t, "web-1 is deleted, a new one waits for a node", next[0].What)
+	assert.Equal(t, 30*time.Second, next[0].T)
+}

@@ -1,0 +1,51 @@
+package story
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/sim"
+)
+
+// DecisiveSettings returns the names of the settings that decided when something in the story happened, in the order
+// in which they first did.
+func (r *Run) DecisiveSettings() []string {
+	var names []string
+	for e := range each(r.Trace) {
+		if e.Setting == "" || e.Level < sim.Story || e.T < r.Start {
+			continue
+		}
+		name, _, _ := strings.Cut(e.Setting, " ") // some have their value, as in "fall 3" and "hairpin: fails"
+		name = strings.TrimSuffix(name, ":")
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// WriteSettings writes the settings that matter to a scenario, and how to change one.
+func WriteSettings(w io.Writer, run *Run, settings []scenario.Setting, style Style) {
+	page := layout.Page{Writer: w, Width: style.Width}
+	rows := [][]string{{"SETTING", "VALUE", "MEANING"}}
+	for _, s := range settings {
+		value := printable.Line(s.Value)
+		switch {
+		case s.Fixed:
+			value = "fixed"
+		case value == "":
+			value = `""`
+		}
+		rows = append(rows, []string{printable.Line(s.Name), value, s.Description})
+	}
+	page.Table(rows)
+	page.Say("\n--set also takes any other field of cluster:, such as disk.fsync, and any flag of a component.")
+	if run.Suggestion != "" {
+		fmt.Fprintf(w, "For example:  %s\n", run.Suggestion)
+	}
+}

@@ -1,0 +1,263 @@
+package story
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/cluster/truth"
+)
+
+var update = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
+
+// nodeFailure is a run made by hand: one worker loses power, its pods move, it comes back empty.
+func nodeFailure() *Run {
+	web := func(name, node string) *PodLife {
+		return &PodLife{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
+			Workload: "web", Unreachable: 300 * time.Second}
+	}
+	agent := func(name, node string) *PodLife {
+		return &PodLife{Name: "pod/default/agent-" + name, Node: node, Owner: "daemonset/default/agent",
+			Workload: "agent", Unreachable: forever}
+	}
+	run := &Run{
+		Name: "node-failure", Title: "A worker dies; six minutes later its pods are replaced elsewhere",
+		Level: "beginner", Seed: 1,
+		Cluster: "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c",
+		Lesson:  "A node's death costs **two** waits, not one:\n\n1. until it is noticed\n2. until its pods are given up",
+		Start:   sim.Time(time.Minute), Duration: 12 * time.Minute, Wall: 90 * time.Millisecond, Passed: true,
+		Before: &Snapshot{Etcd: truth.Etcd{Leader: "cp-2"}},
+		Pods: []*PodLife{web("x2k9p", "worker-1"), web("aaaaa", "worker-2"), web("bbbbb", "worker-3"),
+			web("ccccc", "worker-4"), {Name: "pod/default/lonely", Node: "worker-1", Workload: "lonely",
+				Unreachable: 300 * time.Second},
+			agent("k4f2z", "worker-1"), agent("22222", "worker-2"), agent("33333", "worker-3"),
+			agent("44444", "worker-4")},
+		Steps: []runner.StepResult{{Name: "worker-1 loses power", Command: "fault crash worker-1", T: time.Minute},
+			{Name: "it returns", Command: "fault start worker-1", T: 8 * time.Minute}},
+		Expectations: []runner.ExpectationResult{
+			{Name: "NotReady comes a grace period after the last heartbeat", Verdict: runner.Pass, T: 110 * time.Second,
+				Detail: "1:50, wanted 1:43 to 1:55"},
+			{Name: "the ReplicaSet's pod is replaced", Verdict: runner.Pass, T: 412 * time.Second,
+				Detail: "after 5 min 50 s without it"}},
+	}
+	at := func(t time.Duration) sim.Time { return run.Start.Add(t) }
+	for _, p := range run.Pods {
+		p.Created, p.Scheduled, p.Ready, p.Marked, p.Gone = run.Start, run.Start, run.Start, never, never
+		if name := short(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
+			p.Marked, p.Gone = at(410100*time.Millisecond), at(512*time.Second)
+		}
+	}
+	anew := web("q8s4n", "worker-3")
+	anew.Created, anew.Scheduled = at(410120*time.Millisecond), at(410200*time.Millisecond)
+	anew.Ready, anew.Marked, anew.Gone = at(412*time.Second), never, never
+	run.Pods = append(run.Pods, anew)
+	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
+		run.Changes = append(run.Changes, Change{run.Start, "node", node, "True"})
+	}
+	run.Changes = append(run.Changes, []Change{
+		{run.Start, "leader", "etcd", "cp-2"}, {run.Start, "leader", "kube-controller-manager", "cp-1"},
+		{run.Start, "leader", "kube-scheduler", "cp-3"},
+		{at(time.Minute), "machine", "worker-1", "down"}, {at(110 * time.Second), "node", "worker-1", "Unknown"},
+		{at(8 * time.Minute), "machine", "worker-1", "up"}, {at(511 * time.Second), "node", "worker-1", "True"}}...)
+	add := func(t time.Duration, e sim.Event) sim.EventID {
+		e.T, e.Seq = run.Start.Add(t), sim.EventID(len(run.Trace)+1)
+		run.Trace = append(run.Trace, e)
+		return e.Seq
+	}
+	kcm := func(e sim.Event) sim.Event {
+		e.Machine, e.Component = "cp-1", "kube-controller-manager"
+		return e
+	}
+	heartbeat := add(59300*time.Millisecond, sim.Event{Level: sim.Routine, Reason: "Updated", Machine: "worker-1",
+		Component: "kubelet", Object: "lease/kube-node-lease/worker-1"})
+	typed := add(time.Minute, sim.Event{Level: sim.Fault, Reason: "Step", Object: "step/crash", Machine: "admin",
+		Details: sim.Details{Name: "fault crash worker-1"}})
+	run.Steps[0].Event = typed
+	crash := add(time.Minute, sim.Event{Level: sim.Fault, Reason: "MachineCrashed", Object: "machine/worker-1",
+		Machine: "worker-1", Message: "worker-1 lost power", Cause: typed})
+	unknown := add(110*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "NodeNotReady", Object: "node/worker-1",
+		Message: "Node worker-1 status is now: NodeNotReady", Cause: crash, Since: heartbeat,
+		Wait: 50 * time.Second, Setting: "node-monitor-grace-period"}))
+	add(110*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "PodsMarkedNotReady", Object: "node/worker-1",
+		Details: sim.Details{Count: 3}, Cause: unknown}))
+	taint := add(110100*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "TaintAdded", Object: "node/worker-1",
+		Details: sim.Details{Name: "node.kubernetes.io/unreachable:NoExecute"}, Cause: unknown}))
+	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
+		evicted := add(410100*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "TaintManagerEviction",
+			Object: "pod/default/" + pod, Message: "Marking for deletion Pod default/" + pod, Cause: taint, Since: taint,
+			Wait: 300 * time.Second, Setting: "tolerationSeconds",
+			Details: sim.Details{Name: "node.kubernetes.io/unreachable"}}))
+		if pod != "lonely" {
+			add(410120*time.Millisecond, kcm(sim.Event{Level: sim.Story, Reason: "SuccessfulCreate", Cause: evicted,
+				Object: "replicaset/default/web-7c9d", Related: "pod/default/web-7c9d-q8s4n",
+				Message: "Created pod: web-7c9d-q8s4n"}))
+		}
+	}
+	add(410200*time.Millisecond, sim.Event{Level: sim.Story, Reason: "Scheduled", Object: "pod/default/web-7c9d-q8s4n",
+		Machine: "cp-3", Component: "kube-scheduler", Related: "node/worker-3",
+		Message: "Successfully assigned default/web-7c9d-q8s4n to worker-3"})
+	typed = add(480*time.Second, sim.Event{Level: sim.Fault, Reason: "Step", Object: "step/start", Machine: "admin",
+		Details: sim.Details{Name: "fault start worker-1"}})
+	run.Steps[1].Event = typed
+	start := add(480*time.Second, sim.Event{Level: sim.Fault, Reason: "MachineStarted", Object: "machine/worker-1",
+		Machine: "worker-1", Message: "worker-1 is powered on", Cause: typed})
+	ready := add(511*time.Second, sim.Event{Level: sim.Story, Reason: "NodeReady", Object: "node/worker-1", Cause: start,
+		Machine: "worker-1", Component: "kubelet", Message: "kubelet is posting ready status"})
+	add(513*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: "node/worker-1", Cause: ready,
+		Details: sim.Details{How: "NodeReady", Name: "node.kubernetes.io/unreachable:NoExecute"}}))
+	for _, pod := range []string{"web-7c9d-x2k9p", "lonely"} {
+		add(512*time.Second, sim.Event{Level: sim.Story, Reason: "PodGone", Object: "pod/default/" + pod, Cause: start,
+			Machine: "worker-1", Component: "kubelet", Related: "node/worker-1"})
+	}
+	add(600*time.Second, kcm(sim.Event{Level: sim.Story, Reason: "SomethingNobodyForesaw", Object: "pod/default/lonely",
+		Message: "a thing happened."}))
+	return run
+}
+
+// TestStoryOfANodeFailure: the whole report at 80 columns, without colour. Read it aloud.
+func TestStoryOfANodeFailure(t *testing.T) {
+	for name, style := range map[string]Style{"node-failure.txt": {Width: 80}, "node-failure-wide.txt": {Width: 120},
+		"node-failure-narrow.txt": {Width: 44}, "node-failure-color.txt": {Width: 80, Color: true}} {
+		var out bytes.Buffer
+		Text(&out, nodeFailure(), style)
+		golden(t, name, out.Bytes())
+		if !style.Color {
+			for _, line := range bytes.Split(out.Bytes(), []byte("\n")) {
+				if !bytes.Contains(line, []byte("ksim why")) { // commands are for copying
+					assert.LessOrEqual(t, len([]rune(string(line))), style.Width, "%s: %s", name, line)
+				}
+			}
+		}
+	}
+}
+
+// TestWhyReachesTheFault: from the deletion of a pod back to the power loss, with the waits between.
+func TestWhyReachesTheFault(t *testing.T) {
+	run := nodeFailure()
+	event, _ := lastAbout(run, []string{"pod/default/web-7c9d-x2k9p"}, 7*time.Minute)
+	require.NotNil(t, event)
+	var out bytes.Buffer
+	WhyText(&out, run, Why(run, event.Seq, false), Style{Width: 80})
+	golden(t, "why.txt", out.Bytes())
+}
+
+func golden(t *testing.T, name string, got []byte) {
+	t.Helper()
+	path := filepath.Join("testdata", name)
+	if *update {
+		require.NoError(t, os.MkdirAll("testdata", 0o755))
+		require.NoError(t, os.WriteFile(path, got, 0o644))
+	}
+	want, err := os.ReadFile(path)
+	require.NoError(t, err)
+	assert.Equal(t, string(want), string(got), name)
+}
+
+// TestFindSubjectIsLoose: people name objects in full, without the namespace, by name alone, or by a beginning.
+func TestFindSubjectIsLoose(t *testing.T) {
+	subjects := []string{"node/worker-1", "pod/default/web-1", "pod/default/web-10", "machine/worker-1"}
+	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("pod/default/web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("pod/web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1", "pod/default/web-10"}, findSubject("pod/web", subjects))
+	assert.Equal(t, []string{"node/worker-1", "machine/worker-1"}, findSubject("worker-1", subjects))
+	assert.Empty(t, findSubject("db", subjects))
+}
+
+func TestSpansReadAsPeopleSayThem(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		3 * time.Millisecond: "3 ms", 300 * time.Millisecond: "0.3 s", 50 * time.Second: "50 s",
+		50700 * time.Millisecond: "50.7 s", 300 * time.Second: "300 s", 350 * time.Second: "5 min 50 s",
+		12 * time.Minute: "12 min", 125 * time.Minute: "2 h 5 min"} {
+		assert.Equal(t, layout.Whole(want), Span(d))
+	}
+	assert.Equal(t, "worker-1..4", Names([]string{"worker-1", "worker-2", "worker-3", "worker-4"}))
+	assert.Equal(t, "worker-1, worker-2 and worker-4", Names([]string{"worker-1", "worker-2", "worker-4"}))
+	assert.Equal(t, "8,100", thousands(significant(8123)))
+}
+
+func TestAWorkloadWithoutPodsSaysWhatKeepsThemAway(t *testing.T) {
+	missing := Workload{Name: "web", Namespace: "default", Wanted: 2}
+	lines := Opening(&Run{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
+		Trace: []sim.Event{{Seq: 1, Reason: "FailedCreate", Object: "replicaset/default/web-7c9d",
+			Message: `pods "web-" is forbidden: service account default/web not found`}}})
+	assert.Equal(t, []string{"etcd led by nobody, no active controller manager, no active scheduler",
+		`web 0/2; no pod can be created: pods "web-" is forbidden: service account default/web not found`}, lines)
+}
+
+func TestAPodThatIsReadyBeforeAnythingHappensNeedsNoReason(t *testing.T) {
+	pod := &PodLife{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web", Node: "worker-1",
+		Waited: "container web is not ready", Ready: sim.Time(15 * time.Second)}
+	workloads := []Workload{{Name: "web", Namespace: "default", Wanted: 1}}
+	for first, want := range map[time.Duration]string{time.Minute: "web 0/1 on worker-1, ready at 0:15",
+		10 * time.Second: "web 0/1 on worker-1; 1 pod: container web is not ready"} {
+		lines := Opening(&Run{Duration: time.Hour, Steps: []runner.StepResult{{T: first}},
+			Before: &Snapshot{Workloads: workloads}, Pods: []*PodLife{pod}})
+		assert.Equal(t, want, lines[len(lines)-1])
+	}
+}
+
+func TestAPodOfAStatefulSetFollowsItsNamesake(t *testing.T) {
+	life := func(name string, created, marked time.Duration) *PodLife {
+		return &PodLife{Name: "pod/default/" + name, Owner: "statefulset/default/db",
+			Created: sim.Time(created), Marked: sim.Time(marked)}
+	}
+	first, second := life("db-0", 0, time.Minute), life("db-1", 0, 2*time.Minute)
+	anew := life("db-1", 3*time.Minute, time.Hour)
+	m := remember(&Run{Pods: []*PodLife{first, second, anew}})
+	assert.Same(t, second, m.replaces[anew])
+}
+
+func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
+	assert.Equal(t, "waits for its volume", agree(1, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "wait for their volumes", agree(2, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "are switched on again", agree(2, "is switched on again"))
+	assert.Equal(t, "2 pods are gone", Say(2, "{1 pod is|{n} pods are} gone"))
+}
+
+// TestEtcdIsToldInItsOrder: a member that was elected and then lost the others was not a leader who stepped down first.
+func TestEtcdIsToldInItsOrder(t *testing.T) {
+	event := func(reason, member, text string) *sim.Event {
+		return &sim.Event{Level: sim.Story, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
+	}
+	lines := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: []*sim.Event{
+		event("SteppedDown", "cp-2", "cp-2 is no longer leader"), event("BecameLeader", "cp-1", ""),
+		event("SteppedDown", "cp-1", "cp-1 stepped down")}})
+	var texts []string
+	for _, l := range lines {
+		texts = append(texts, l.Text)
+	}
+	assert.Equal(t, []string{"cp-2 is no longer leader", "cp-1 is elected leader", "cp-1 stepped down"}, texts)
+}
+
+// All members are stopped, one after the other. That the last of them led for an instant does not matter to anybody.
+func TestStoppedMembersOfEtcdAreToldOnce(t *testing.T) {
+	events := func(reasons ...string) []*sim.Event { // reason and member in turn
+		var told []*sim.Event
+		for i := 0; i < len(reasons); i += 2 {
+			told = append(told, &sim.Event{Level: sim.Story, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
+		}
+		return told
+	}
+	stopped := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: events("MemberStopped", "e1",
+		"SteppedDown", "e2", "BecameLeader", "e3", "MemberStopped", "e2", "MemberStopped", "e3")})
+	assert.Equal(t, []Line{{Loss, "e1..3 have stopped"}}, stopped)
+	started := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
+		"MemberReady", "e2", "MemberReady", "e3")})
+	assert.Equal(t, []Line{{Repair, "e1 is elected leader"}, {Repair, "e2 and e3 serve clients"}}, started)
+}
+
+// TestAFaultOfAProcessIsToldOfItsMachine: a line without a subject would look as if it belonged to the one above.
+func TestAFaultOfAProcessIsToldOfItsMachine(t *testing.T) {
+	assert.Equal(t, "cp-2", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "process/cp-2/kube-scheduler"}))
+	assert.Equal(t, "", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "network/zone-a"}), "it names all")
+}

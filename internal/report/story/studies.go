@@ -1,0 +1,300 @@
+package story
+
+import (
+	"cmp"
+	"embed"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/text"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+)
+
+// Figure is something measured in several runs of a scenario. Times and lengths of time are in seconds.
+type Figure struct {
+	Name   string  `json:"name"`
+	Unit   string  `json:"unit"`
+	Runs   int     `json:"runs"` // that have it
+	Held   int     `json:"held"` // of an expectation: in how many runs it held
+	Open   int     `json:"open"` // and in how many it was not decided
+	Min    float64 `json:"min"`
+	Median float64 `json:"median"`
+	Max    float64 `json:"max"`
+	Mean   float64 `json:"mean"`
+
+	latency bool // it is the time of a request
+}
+
+// Spread measures runs of one scenario with different seeds: when each expectation was decided, when each step ran,
+// and what each probe met.
+func Spread(runs []*Run) []Figure {
+	if len(runs) == 0 {
+		return nil
+	}
+	var figures []Figure
+	// add measures something in each run; verdict is that of an expectation.
+	add := func(name, unit string, value func(*Run) (v float64, verdict string, ok bool)) {
+		f := Figure{Name: name, Unit: unit}
+		var values []float64
+		for _, run := range runs {
+			v, verdict, ok := value(run)
+			switch verdict {
+			case runner.Pass:
+				f.Held++
+			case runner.Open:
+				f.Open++
+			}
+			if ok {
+				values = append(values, v)
+			}
+		}
+		figures = append(figures, f.of(values))
+	}
+	for _, name := range expected(runs) {
+		add(name, "s", func(run *Run) (float64, string, bool) {
+			got := first(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
+			if got == nil { // of a step that did not begin elsewhere
+				return 0, runner.Pass, false
+			}
+			return got.T.Seconds(), got.Verdict, got.Becoming && got.Verdict != runner.Fail
+		})
+	}
+	for _, s := range runs[0].Steps {
+		add("step: "+s.Name, "s", func(run *Run) (float64, string, bool) {
+			step := first(run.Steps, func(o *runner.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
+			switch {
+			case step == nil: // its condition did not hold with this seed
+				return 0, "", false
+			case step.Failed != "":
+				return step.T.Seconds(), runner.Fail, true
+			}
+			return step.T.Seconds(), runner.Pass, true
+		})
+	}
+	for i, probe := range runs[0].Traffic {
+		met := func(name, unit string, value func(*runner.TrafficResult) float64) {
+			add("traffic "+probe.Name+": "+name, unit, func(run *Run) (float64, string, bool) {
+				return value(&run.Traffic[i]), runner.Pass, true
+			})
+		}
+		met("ok", "", func(t *runner.TrafficResult) float64 { return float64(t.OK) })
+		met("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
+		met("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
+		for n, p := range percentiles(&probe) {
+			add("traffic "+probe.Name+": "+p.name, "s", func(run *Run) (float64, string, bool) {
+				return percentiles(&run.Traffic[i])[n].took.Seconds(), runner.Pass, run.Traffic[i].OK > 0
+			})
+			figures[len(figures)-1].latency = true
+		}
+	}
+	return figures
+}
+
+// Held returns how many expectations held.
+func (r *Run) Held() int {
+	return len(only(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.Pass }))
+}
+
+// expected returns the names of what was expected in any of the runs, but for steps that ran: those are told by
+// themselves.
+func expected(runs []*Run) []string {
+	var names []string
+	for _, run := range runs {
+		for _, e := range run.Expectations {
+			if !e.OfStep && !slices.Contains(names, e.Name) {
+				names = append(names, e.Name)
+			}
+		}
+	}
+	return names
+}
+
+// of fills in a figure from its values.
+func (f Figure) of(values []float64) Figure {
+	f.Runs = len(values)
+	if f.Runs == 0 {
+		return f
+	}
+	slices.Sort(values)
+	f.Min, f.Max = values[0], values[f.Runs-1]
+	f.Median = (values[(f.Runs-1)/2] + values[f.Runs/2]) / 2
+	for _, v := range values {
+		f.Mean += v / float64(f.Runs)
+	}
+	return f
+}
+
+//go:embed texts
+var texts embed.FS // never written to
+
+// Asked are the functions by which templates ask runs and their parts. Templates call no methods: a program with
+// templates that do has to keep every method of every library.
+var Asked = template.FuncMap{
+	"amount": Amount.Text, "differs": (*Compared).Differs, "evidence": (*runner.ExpectationResult).Evidence,
+	"enough": Quorum.Enough, "figure": Figure.Text, "first": (*Comparison).First, "held": (*Run).Held,
+	"limit": (*drill.Drill).Limit, "ofTraffic": Figure.OfTraffic, "seconds": time.Duration.Seconds,
+	"silences": (*Run).Silences, "told": (*drill.Drill).Told, "totals": (*Run).Totals,
+	"unexamined": (*drill.Result).NotExamined, "verdict": Figure.Verdict, "word": (*Run).Word, "took": Took,
+	"lines": (*Diff).Lines,
+}
+
+// fill writes a report from its template. There the tones are functions.
+func (s Style) fill(w io.Writer, name string, data any) {
+	words := template.FuncMap{"clock": Clock, "count": Count, "span": Span, "whole": layout.Whole,
+		"line": printable.Line, "list": list,
+		"draw":    func(t *Topology) string { return layout.Whole(t.draw(s)) },
+		"outcome": outcome, "broken": (*Run).broken, "worth": worth,
+		"mark": func(verdict string) string {
+			signs := map[string]string{runner.Open: s.paint(Explain, "·"), runner.Pass: s.paint(Repair, "✓")}
+			return cmp.Or(signs[verdict], s.paint(Loss, "✗"))
+		},
+		"script": func(text string) (lines string) {
+			for _, line := range layout.Command(text, max(s.Width-4, 24)) {
+				lines += "\n    " + layout.Whole(line)
+			}
+			return lines
+		},
+		"lesson": func(text string) string {
+			var lines strings.Builder
+			Markdown(&lines, s, text)
+			return layout.Whole(lines.String())
+		},
+		"hint": func(question, command string) string {
+			var lines strings.Builder
+			Hint{question, command}.Write(&lines, 23, s.Width)
+			return "\n" + layout.Whole(strings.TrimSuffix(lines.String(), "\n"))
+		},
+		"trim":    strings.TrimSuffix,
+		"failed":  func(runs []*Run) []*Run { return only(runs, func(r *Run) bool { return !r.Passed }) },
+		"painted": func(l Line) string { return s.paint(l.Tone, l.Text) },
+	}
+	tones := map[string]Tone{"plain": Plain, "loss": Loss, "repair": Repair, "explain": Explain, "act": Act,
+		"strong": Strong}
+	words["paint"] = func(tone, text string) string { return s.paint(tones[tone], text) }
+	maps.Copy(words, Asked)
+	for name, tone := range tones { // any order: each is a function
+		words[name] = func(text string) string { return s.paint(tone, text) }
+	}
+	text, err := texts.ReadFile("texts/" + name + ".txt")
+	if err == nil {
+		err = layout.Page{Writer: w, Width: s.Width}.Fill(string(text), words, data)
+	}
+	if err != nil {
+		panic(err) // a mistake in this program
+	}
+}
+
+// SpreadText writes what several runs of a scenario have in common and how far they differ.
+func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
+	figures := Spread(runs)
+	if runs[0].Unjudged { // nothing is expected of its steps
+		figures = only(figures, Figure.OfTraffic)
+	}
+	style.fill(w, "spread", struct {
+		Runs    []*Run
+		Figures []Figure
+		Wall    time.Duration
+	}{runs, figures, wall})
+}
+
+// OfTraffic reports whether the figure says what a probe met.
+func (f Figure) OfTraffic() bool { return strings.HasPrefix(f.Name, "traffic ") }
+
+// Verdict says whether the expectation held in all runs.
+func (f Figure) Verdict(runs []*Run) string {
+	switch {
+	case f.Held+f.Open < len(runs):
+		return runner.Fail
+	case f.Open > 0:
+		return runner.Open
+	}
+	return runner.Pass
+}
+
+// Text writes a value of the figure for people.
+func (f Figure) Text(value float64) string {
+	switch {
+	case f.Runs == 0:
+		return "-"
+	case f.latency:
+		return Amount{Value: value}.Text("latency")
+	case f.Unit == "s":
+		return clockTenths(time.Duration(value * float64(time.Second)))
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0")
+}
+
+// CompareText writes a comparison: how both runs went, what differs first, and both stories side by side.
+func CompareText(w io.Writer, c *Comparison, style Style) { style.fill(w, "compare", c) }
+
+// Text writes an amount for people.
+func (a Amount) Text(unit string) string {
+	d := time.Duration(a.Value * float64(time.Second))
+	switch {
+	case a.None != "":
+		return a.None
+	case unit == unitTime && d == 0:
+		return "from the start"
+	case unit == unitTime:
+		return Clock(d)
+	case unit == unitSpan && d == 0:
+		return "none"
+	case unit == unitLatency && d == 0: // no request succeeded
+		return "-"
+	case unit == unitLatency:
+		return layout.Whole(runner.Latency(d))
+	case unit == unitSpan && a.AtLeast:
+		return "at least " + Span(d)
+	case unit == unitSpan:
+		return Span(d)
+	}
+	return thousands(int(a.Value))
+}
+
+// junitCase is an expectation or a failed step.
+type junitCase struct {
+	Name            string
+	T               time.Duration
+	Failure, Output string
+}
+
+// JUnit writes runs as test reports are written: a suite for each run, a case for each expectation and each failed
+// step. Times are virtual.
+func JUnit(w io.Writer, runs []*Run) error {
+	cases := func(runs ...*Run) (all []junitCase) {
+		for _, run := range runs {
+			for _, e := range run.Expectations {
+				if c := (junitCase{e.Name, e.T, "", e.Evidence()}); !e.OfStep {
+					if e.Verdict == runner.Fail {
+						c.Failure = c.Output
+					}
+					all = append(all, c)
+				}
+			}
+			for _, step := range run.Steps {
+				if step.Failed != "" {
+					all = append(all, junitCase{"step: " + step.Name, step.T, step.Failed, step.Stdout + step.Stderr})
+				}
+			}
+		}
+		return all
+	}
+	words := template.FuncMap{"cases": cases, "all": func() []junitCase { return cases(runs...) },
+		"failures": func(all []junitCase) int { return len(only(all, func(c junitCase) bool { return c.Failure != "" })) },
+		"seconds":  func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
+		"xml": func(text string) (string, error) {
+			var escaped strings.Builder
+			err := xml.EscapeText(&escaped, []byte(text))
+			return escaped.String(), err
+		}}
+	return template.Must(template.New("junit.xml").Funcs(words).ParseFS(texts, "texts/junit.xml")).Execute(w, runs)
+}

@@ -1,0 +1,212 @@
+package story
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/layout"
+	"ksim/sim"
+)
+
+// tellNodeLost tells that nodes became NotReady: when, which setting decided it, and what it means for their pods.
+func tellNodeLost(m *memory, s *Scene) []Line {
+	its := Say(len(s.all()), "{its|their}")
+	var lines, taints []Line
+	if e := s.find("NodeNotReady"); e != nil {
+		lines = append(lines, Line{Loss, "NotReady: " + m.silence(s, e)})
+		if e.How == "OlderHeartbeats" {
+			lines = append(lines, Line{Explain, "its clock was set back, so its heartbeats look older than before"})
+		}
+		if leads := m.newLeader(e); leads != "" {
+			lines = append(lines, Line{Explain, leads})
+		}
+	}
+	unready, told := 0, map[string]bool{}
+	for _, e := range s.events {
+		switch {
+		case e.Reason == "PodsMarkedNotReady":
+			unready += int(e.Count)
+		case e.Reason == "TaintAdded" && !told[e.Name]:
+			told[e.Name] = true
+			text := sentence(e)
+			if e.Setting != "" {
+				text += fmt.Sprintf(" after waiting %s for its turn (%s)", Span(e.Wait), e.Setting)
+			}
+			taints = append(taints, Line{Explain, text + m.threat(e, its, m.on(s.all(), e.T))})
+		}
+	}
+	if unready > 0 {
+		text := its + Say(unready, " {pod no longer counts|{n} pods no longer count} as ready")
+		if !m.shown {
+			text += Say(unready, "; kubectl still shows {it|them} Running")
+		}
+		m.shown = true
+		lines = append(lines, Line{Explain, text})
+	}
+	return append(lines, taints...)
+}
+
+// silence says why nodes are NotReady: what their kubelets report, or for how long no heartbeat came.
+func (m *memory) silence(s *Scene, lost *sim.Event) string {
+	if lost.Setting == "" {
+		return reported(lost)
+	}
+	var silent []time.Duration
+	for _, e := range s.events {
+		if since := m.run.event(e.Since); e.Reason == lost.Reason && since != nil {
+			silent = append(silent, e.T.Sub(since.T))
+		} else if e.Reason == lost.Reason {
+			silent = append(silent, e.Wait)
+		}
+	}
+	what := "heartbeat"
+	if lost.How == "OlderHeartbeats" {
+		what = "newer heartbeat"
+	}
+	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, spans(silent), lost.Setting, Span(lost.Wait))
+}
+
+// threat says when pods of nodes will be evicted for a taint.
+func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
+	var waits []time.Duration
+	for _, p := range pods {
+		wait := p.Unreachable
+		if taintKey(e.Name) == "not-ready:NoExecute" {
+			wait = p.NotReady
+		}
+		if wait < forever && p.Marked > e.T {
+			waits = append(waits, wait)
+		}
+	}
+	switch {
+	case waits == nil:
+		return ""
+	case slices.Max(waits) == 0:
+		return ": " + its + " pods are evicted"
+	}
+	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, spans(waits))
+}
+
+// counts returns the time from which a controller counts a wait that ended with an event: that of the event since which
+// it lasted, or of its own start, if that was later.
+func (m *memory) counts(e, since *sim.Event) sim.Time {
+	if took := m.At("leader", e.Component, e.T); took.State != "" && took.T > m.run.Start {
+		return max(since.T, took.T)
+	}
+	return since.T
+}
+
+// newLeader explains why a node became NotReady long after its grace period: a new controller manager counts from the
+// time when it took over.
+func (m *memory) newLeader(e *sim.Event) string {
+	since, took := m.run.event(e.Since), m.At("leader", e.Component, e.T)
+	if since == nil || m.counts(e, since) == since.T {
+		return ""
+	}
+	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", took.State,
+		Clock(m.since(took.T)))
+}
+
+// tellNodeBack tells that a node is Ready again, and that its old pods do not move back.
+func tellNodeBack(m *memory, s *Scene) []Line {
+	at := s.events[0].T
+	if s.find("NodeReady") == nil {
+		return tellMessages(m, s)
+	}
+	lines := []Line{{Repair, "Ready"}}
+	if s.find("TaintRemoved") != nil {
+		lines[0].Text = "Ready; taints removed"
+	}
+	elsewhere, returned, evicted, kept := false, false, 0, 0
+	for _, p := range m.run.Pods {
+		switch next := m.next[p]; {
+		case p.Node != s.Who, kind(p.Owner) == "daemonset", kind(p.Owner) == "node": // which have no other place
+		case p.Created > at:
+			returned = returned || p.Created.Sub(at) < time.Minute // later ones have other reasons
+		case p.Marked <= at && (p.Gone > at || next != nil):
+			evicted++
+			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.Scheduled <= at
+		case p.Scheduled <= at && p.Marked > at && p.Gone > at && p.Running && kind(p.Owner) != "job":
+			kept++
+		}
+	}
+	if names := m.orphans(s.Who, at); len(names) > 0 {
+		lines = append(lines, Line{Plain, fmt.Sprintf("its kubelet stops %s, which the API no longer has", list(names, 4))})
+	}
+	switch {
+	case elsewhere && !returned:
+		lines = append(lines, Line{Explain, "nothing moves back: the new pods stay where they are"})
+	case evicted == 0 && kept > 0:
+		lines = append(lines, Line{Explain, Say(kept, "{its pod was not|none of its {n} pods was} evicted")})
+	}
+	return lines
+}
+
+// orphans returns pods that ran on a node until it came back, though the API had lost them before.
+func (m *memory) orphans(node string, back sim.Time) []string {
+	lost := m.At("node", node, back-1).T
+	var names []string
+	for _, p := range m.run.Pods {
+		if p.Node == node && p.Running && p.Gone > lost && p.Gone < back && !m.wasOff(node, p.Scheduled, back) {
+			names = append(names, short(p.Name))
+		}
+	}
+	return names
+}
+
+// tellEviction tells which pods of a node were marked for deletion and why now, which pods stay, and which will not be
+// replaced.
+func tellEviction(m *memory, s *Scene) []Line {
+	var marked []string
+	for _, e := range s.events {
+		name, p := short(e.Object), m.pods[e.Object]
+		again := p != nil && e.T.Sub(p.Marked) > evictionSpread // it was marked long ago
+		if e.How != cancelled && !again && !slices.Contains(marked, name) {
+			marked = append(marked, name)
+		}
+	}
+	n := len(marked)
+	if n == 0 {
+		return nil
+	}
+	lines := []Line{{Loss, fmt.Sprintf("%s marked for deletion: %s", Count(n, "pod"), list(marked, 6))}}
+	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12 there is no taint that pods could tolerate
+	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
+		e, text := s.events[i], Say(n, "{it|they} tolerated the taint for ")
+		if byNode {
+			text = "no heartbeat had come from the node for "
+		}
+		lines = append(lines, Line{Explain, text + Span(e.Wait) + " (" + e.Setting + ")"})
+	}
+	var fates groups[string]
+	for _, p := range m.on(s.all(), s.events[0].T) {
+		name, owner := short(p.Name), kind(p.Owner)
+		switch evicted := slices.Contains(marked, name); {
+		case evicted && p.bare():
+			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
+		case evicted && owner == "statefulset":
+			fates.add("{is|are} not replaced yet: a StatefulSet waits until a pod is gone", name)
+		case p.Marked <= s.last()+sim.Time(evictionSpread):
+		case owner == "daemonset" && byNode:
+			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are left out", name)
+		case owner == "daemonset":
+			fates.add("{stays|stay}: DaemonSet pods tolerate the taint forever", name)
+		case owner == "node":
+			fates.add("its {static pod stays|{n} static pods stay}: they tolerate every NoExecute taint", "")
+		case p.Unreachable == forever:
+			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever, without tolerationSeconds", name)
+		default:
+			fates.add("{stays|stay} for now: longer tolerationSeconds", name)
+		}
+	}
+	for _, g := range fates {
+		lines = append(lines, Line{Explain, strings.TrimSpace(list(g.names, 4) + " " + Say(g.times, g.key))})
+	}
+	return lines
+}
+
+// evictionSpread is the longest time between the first and the last eviction on a node whose pods all have the same
+// tolerationSeconds. chosen.
+const evictionSpread = 2 * time.Second

@@ -1,0 +1,20 @@
+package story
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// A zone may take all API servers with it although clients still reach a load balancer, and etcd its majority.
+func TestAZoneWithAllAPIServersStopsTheAPI(t *testing.T) {
+	found, err := scenario.ParseTopology(scenario.Source{Name: "t.yaml", Data: []byte(`cluster:
+  controlPlanes: [{name: cp-1, zone: a}, {name: cp-2, zone: a}]
+  etcd: [{name: e-1, zone: b}, {name: e-2, zone: c}, {name: e-3, zone: d}]
+  loadBalancer: {count: 2, zones: [a, b]}
+`)})
+	require.NoError(t, err)
+	require.Equal(t, []SinglePoint{{"zone/a", []string{"all API servers"}}}, TopologyOf("t", "", found.Spec).Single)
+}

@@ -1,0 +1,79 @@
+package story
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// withTraffic is a run whose probes met all sorts of trouble.
+func withTraffic() *Run {
+	run := nodeFailure()
+	s := time.Second
+	run.Traffic = []runner.TrafficResult{
+		{Name: "web", Service: "web", Every: 200 * time.Millisecond, OK: 7072, Failed: 128,
+			LongestOutage: 800 * time.Millisecond, Spells: []runner.Spell{
+				{From: 60 * s, To: 111 * s, Sent: 512, Failed: 128, Gap: 800 * time.Millisecond,
+					Failures: []runner.Failure{{What: "no answer within 10 s", Machine: "worker-1", Count: 128}}},
+				{From: 412 * s, To: 413200 * time.Millisecond, Sent: 12, Failed: 7, Gap: 500 * time.Millisecond,
+					Failures: []runner.Failure{{What: "no route to host", Machine: "worker-3", Count: 1},
+						{What: "connection refused", Machine: "worker-2", Count: 3},
+						{What: "connection refused", Machine: "worker-1", Count: 2},
+						{What: "connection lost", Machine: "worker-1", Count: 1}}},
+				{From: 500 * s, To: 500100 * time.Millisecond, Sent: 1, Failed: 1,
+					Failures: []runner.Failure{{What: "connection refused (no endpoints)", Machine: "", Count: 1}}},
+			}},
+		{Name: "writes", API: "write", Every: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
+			Spells: []runner.Spell{
+				{From: 200 * s, To: 320 * s, Sent: 1200, Failed: 1200, Gap: 120 * s,
+					Failures: []runner.Failure{{What: "connection lost", Machine: "", Count: 1200}}},
+				{From: 600 * s, To: 720 * s, Open: true, Sent: 240, Failed: 200, Gap: 3 * s,
+					Failures: []runner.Failure{{What: "answered with status 500", Machine: "", Count: 200}}},
+			}},
+		{Name: "reads", API: "read", Every: time.Second, OK: 1440, Late: 120, LateAfter: 200 * time.Millisecond},
+	}
+	return run
+}
+
+// Looking back, only the requests count that had been sent by then.
+func TestASpellIsCutAtATime(t *testing.T) {
+	run := &Run{Traffic: []runner.TrafficResult{{Name: "web", Spells: []runner.Spell{{From: 10 * time.Second,
+		To: 14 * time.Second, Sent: 20,
+		Failed: 8, Seconds: []runner.Requests{{Sent: 5, Failed: 5, Cause: 0}, {Sent: 5, Failed: 0, Cause: 0},
+			{Sent: 5, Failed: 2, Cause: 0}, {Sent: 5, Failed: 1, Cause: 0}}}}}}}
+	spell := run.Until(11500 * time.Millisecond).Traffic[0].Spells[0]
+	assert.Equal(t, []int{10, 5}, []int{spell.Sent, spell.Failed})
+	assert.True(t, spell.Open)
+}
+
+// Each time when requests failed is told where it begins and where it ends, with the share that failed and how; a short
+// one in one place.
+func TestOutagesAreToldAsUsersMeetThem(t *testing.T) {
+	var out bytes.Buffer
+	Text(&out, withTraffic(), Style{Width: 100})
+	golden(t, "traffic.txt", out.Bytes())
+}
+
+// A request that was already on its way when the fault came is told after the fault.
+func TestFailuresAreToldAfterTheirCause(t *testing.T) {
+	run := &Run{Trace: []sim.Event{{Seq: 1, T: sim.Time(12 * time.Second), Reason: "PowerOff"}},
+		Traffic: []runner.TrafficResult{
+			{Name: "web", Spells: []runner.Spell{{From: 10 * time.Second, To: 20 * time.Second, Sent: 20, Failed: 8,
+				Seconds: []runner.Requests{{Sent: 5, Failed: 5, Cause: 1}}}}}}}
+	assert.Equal(t, 12*time.Second, spells(remember(run))[0].T)
+}
+
+func TestTotalsAreReported(t *testing.T) {
+	run := withTraffic()
+	assert.Contains(t, run.Totals(&run.Traffic[1]), "1,200 of 1,900 requests failed (63\u00a0%), all between 3:20 and 12:00")
+	var junit bytes.Buffer
+	require.NoError(t, JUnit(&junit, []*Run{run}))
+	assert.Equal(t, 1, strings.Count(junit.String(), `<property name="traffic.writes.longestOutage" value="120.000">`))
+}

@@ -1,0 +1,274 @@
+package scenario
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"math"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/scenarios"
+)
+
+// Themes returns the themes of the built-in scenarios, in the order of the course. Each is a folder.
+func Themes() []string {
+	return []string{"nodes", "maintenance", "upgrade", "backup", "ha", "etcd", "surprises"}
+}
+
+// Builtins returns the names of the built-in scenarios, sorted.
+func Builtins() []string {
+	var names []string
+	for _, theme := range Themes() {
+		names = append(names, BuiltinsOf(theme)...)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// BuiltinsOf returns the names of a theme's scenarios, sorted.
+func BuiltinsOf(theme string) []string {
+	files, err := fs.Glob(scenarios.Files, theme+"/*.yaml")
+	if err != nil {
+		panic(err) // cannot fail: the pattern is sound
+	}
+	for i, file := range files {
+		files[i] = strings.TrimSuffix(path.Base(file), ".yaml")
+	}
+	slices.Sort(files) // "a-b.yaml" comes before "a.yaml", and "a" before "a-b"
+	return files
+}
+
+// Builtin returns the file of a built-in scenario. Its error suggests the nearest names.
+func Builtin(name string) (Source, error) {
+	for _, theme := range Themes() {
+		if !slices.Contains(BuiltinsOf(theme), name) {
+			continue
+		}
+		data, err := scenarios.Files.ReadFile(theme + "/" + name + ".yaml")
+		return Source{Name: name + ".yaml", Data: data, Builtin: true}, err
+	}
+	return Source{}, UnknownScenario(name)
+}
+
+// Summary is what a list says of a built-in scenario. Its JSON is the interface of ksim list.
+type Summary struct {
+	Name      string   `json:"name"`
+	Level     string   `json:"level"`
+	Title     string   `json:"title"`
+	Claims    []string `json:"claims"`
+	Theme     string   `json:"theme"`
+	Minutes   int      `json:"minutes"`   // of virtual time; at least that, where steps wait for something
+	Questions bool     `json:"questions"` // there are some
+	Drill     bool     `json:"drill"`     // it can be played as one
+	Lesson    string   `json:"-"`
+}
+
+// Summaries returns the built-in scenarios in the order in which they are best read: by theme, what is easy first, then
+// by claim.
+func Summaries() ([]Summary, error) {
+	var all []Summary
+	for _, theme := range Themes() {
+		first := len(all)
+		for _, name := range BuiltinsOf(theme) {
+			data, err := scenarios.Files.ReadFile(theme + "/" + name + ".yaml")
+			if err != nil {
+				return nil, err
+			}
+			summary, err := summarize(Source{Name: name + ".yaml", Data: data})
+			if err != nil {
+				return nil, err
+			}
+			summary.Theme, summary.Name = theme, name
+			all = append(all, *summary)
+		}
+		slices.SortStableFunc(all[first:], func(a, b Summary) int {
+			return cmp.Or(cmp.Compare(slices.Index(Levels(), a.Level), slices.Index(Levels(), b.Level)),
+				cmp.Compare(len(b.Claims), 0)-cmp.Compare(len(a.Claims), 0), slices.Compare(a.Claims, b.Claims))
+		})
+	}
+	return all, nil
+}
+
+// Chapter is a part of the course: scenarios with questions, and after them drills.
+type Chapter struct {
+	Title           string
+	Lessons, Drills []string
+}
+
+// Guide returns the chapters of docs/guide, with the scenarios that each of them names, in its order.
+func Guide() []Chapter {
+	return []Chapter{
+		{"A cluster, and what is in it", []string{"crash-or-delete"}, []string{"node-repair"}},
+		{"A worker dies", []string{"node-failure", "back-in-time", "not-rebalanced"}, []string{"survive-a-zone"}},
+		{"A worker is taken out on purpose", []string{"after-the-reboot", "budget"}, []string{"drain-budget"}},
+		{"Pods that are not replaced", []string{"what-drain-refuses", "sts-poweroff", "out-of-service"},
+			[]string{"stuck-terminating"}},
+		{"The control plane: who does what", []string{"who-does-what", "master-loss", "reboot-without-master"},
+			[]string{"lost-manifest"}},
+		{"One works, the others wait", []string{"leader-frozen"}, []string{"two-managers"}},
+		{"The majority decides", []string{"one-to-seven", "add-before-remove", "quorum-loss"}, []string{"quorum-restart"}},
+		{"Backup and restore", []string{"get-all", "etcd-restore", "restore-three"},
+			[]string{"first-backup", "restore-etcd"}},
+		{"Upgrades", []string{"only-master", "three-masters", "workers-one-by-one", "workers-at-once"},
+			[]string{"master-upgrade", "workers-upgrade"}},
+		{"High availability: what to build", []string{"one-of-three", "two-masters", "balancer-lost"},
+			[]string{"dead-balancer"}},
+	}
+}
+
+// Course returns the chapters of the guide, and after them a chapter for each level with all other scenarios that have
+// questions or are drills.
+func Course() []Chapter {
+	all, err := Summaries()
+	if err != nil {
+		panic(err) // cannot fail: tests read all of them
+	}
+	chapters := Guide()
+	taken := map[string]bool{}
+	for _, c := range chapters {
+		for _, name := range slices.Concat(c.Lessons, c.Drills) {
+			taken[name] = true
+		}
+	}
+	for _, level := range Levels() {
+		more := Chapter{Title: "More scenarios, " + level}
+		for _, s := range all {
+			switch {
+			case s.Level != level || taken[s.Name]:
+			case s.Drill:
+				more.Drills = append(more.Drills, s.Name)
+			case s.Questions:
+				more.Lessons = append(more.Lessons, s.Name)
+			}
+		}
+		chapters = append(chapters, more)
+	}
+	return chapters
+}
+
+// summarize reads only the parts of a file that a list needs, which takes a tenth of the time. A part begins with a key
+// at the edge.
+func summarize(from Source) (*Summary, error) {
+	parts, text := map[string]bool{}, string(from.Data)
+	begins := append(atEdge.FindAllStringSubmatchIndex(text, -1), []int{len(text)})
+	head := ""
+	for i, at := range begins[:len(begins)-1] {
+		key := text[at[2]:at[3]]
+		parts[key] = true
+		switch key {
+		case "ksim", "name", "title", "level", "lesson", "claims", "seed", "params", "vary", "duration":
+			head += text[at[0]:begins[i+1][0]]
+		case "steps":
+			if !parts["duration"] {
+				head += text[at[0]:begins[i+1][0]]
+			}
+		}
+	}
+	c, err := read(Source{Name: from.Name, Data: []byte(head)}, nil, nil)
+	if err == nil {
+		err = c.Problems.Err()
+	}
+	if err != nil {
+		return nil, err
+	}
+	length := time.Duration(0)
+	for _, s := range c.Steps {
+		length = ptr.Deref(s.At, length+ptr.Deref(s.After, 0))
+	}
+	length = ptr.Deref(c.Duration, length+AfterLastStep)
+	return &Summary{Level: cmp.Or(c.Level, Levels()[0]), Title: c.Title, Claims: append([]string{}, c.Claims...),
+		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
+		Lesson: c.Lesson}, nil
+}
+
+// Levels returns the levels of scenarios, the easiest first.
+func Levels() []string { return []string{"beginner", "intermediate", "advanced"} }
+
+// IsManifest reports whether a file holds Kubernetes objects: it says of what version and kind they are, and is no
+// scenario.
+func IsManifest(data []byte) bool {
+	isScenario := bytes.Contains(data, []byte("ksim")) && ofScenario.Match(data) // files may have 60 MiB
+	return !isScenario && ofObject.Match(data)
+}
+
+var (
+	atEdge     = regexp.MustCompile(`(?m)^([A-Za-z]+):`)
+	ofScenario = regexp.MustCompile(`(?m)^["']?ksim["']?\s*:`)
+	notInName  = regexp.MustCompile(`[^a-z0-9]+`)
+	ofObject   = regexp.MustCompile(`(?m)^\s*[{[]?\s*["']?(apiVersion|kind)["']?\s*:`)
+)
+
+// FromManifests makes the scenario of files with Kubernetes objects: they are applied to the default cluster, and what
+// they make must come up. It is written as a file would have it, so that it is checked and saved as any other. Its
+// error is a *source.Problems.
+func FromManifests(files []Source, set ...Param) (*Scenario, error) {
+	first := files[0].Name
+	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(strings.TrimSuffix(path.Base(first),
+		path.Ext(first))), "-"), "-")
+	text := fmt.Sprintf("ksim: 1\nname: %q\nduration: 3m\n", cmp.Or(name, "manifests"))
+	from := Source{Name: first, Data: []byte(text), Manifests: files}
+	s, err := parse(from, set, nil)
+	if err != nil {
+		return nil, err
+	}
+	type entry struct {
+		Name    string `json:"name"`
+		At      string `json:"at,omitempty"`
+		Run     string `json:"run,omitempty"`
+		Finally string `json:"finally,omitempty"`
+	}
+	made := entry{Name: "the objects of the manifests", At: "1m", Run: "kubectl get"}
+	for _, m := range s.Bundle {
+		made.Run += " -f " + path.Join(ManifestDir, m.Name)
+	}
+	steps, expected, seen := []entry{made}, []entry{}, map[string]bool{}
+	for _, o := range s.ManifestObjects() {
+		condition := comesUp(o.Resource.Plural, o.Namespace, o.Name)
+		object := fmt.Sprintf("%s %s/%s", strings.ToLower(o.Resource.GVK.Kind), o.Namespace, o.Name)
+		if condition == "" || seen[object] {
+			continue
+		}
+		expected = append(expected, entry{Name: object + " is up", Finally: condition})
+		if !seen[o.Namespace] {
+			steps = append(steps, entry{Name: "the pods in " + o.Namespace, Run: "kubectl get pods -o wide -n " + o.Namespace})
+		}
+		seen[object], seen[o.Namespace] = true, true
+	}
+	for _, section := range []struct {
+		key  string
+		list []entry
+	}{{"steps", steps}, {"expect", expected}} {
+		list, err := json.Marshal(section.list)
+		if err != nil {
+			return nil, err // cannot fail: there is only text in it
+		}
+		text += section.key + ": " + string(list) + "\n"
+	}
+	from.Data = []byte(text)
+	return Parse(from, set...)
+}
+
+// comesUp returns the condition that an object of the manifests has come up, "" for what does not run.
+func comesUp(plural, namespace, name string) string {
+	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
+	switch plural {
+	case "deployments", "statefulsets", "replicasets", "replicationcontrollers":
+		return fmt.Sprintf("%s.exists(%s && (has(o.status.readyReplicas) ? o.status.readyReplicas : 0) == o.spec.replicas)",
+			plural, which)
+	case "daemonsets":
+		return fmt.Sprintf("daemonsets.exists(%s && o.status.numberReady == o.status.desiredNumberScheduled)", which)
+	case "jobs":
+		return fmt.Sprintf("jobs.exists(%s && !(has(o.status.failed) && o.status.failed > 0))", which)
+	case "pods":
+		return fmt.Sprintf(`pods.exists(%s && (o.status.phase == "Succeeded" || [o].ready().size() == 1))`, which)
+	}
+	return ""
+}

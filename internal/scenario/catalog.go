@@ -1,0 +1,250 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane"
+	"ksim/sim/controlplane/apiserver"
+	"ksim/sim/controlplane/controllers"
+	"ksim/sim/controlplane/scheduler"
+	"ksim/sim/node/kubelet"
+	"ksim/sim/node/kubeproxy"
+	"ksim/sim/raft"
+)
+
+// flagIssue is something to say about a flag: wrong, or accepted without effect.
+type flagIssue struct {
+	index   int // of the flag
+	message string
+	onValue bool // about its value
+	warning bool
+}
+
+// flagSetOf returns the flags of a component in a release.
+func flagSetOf(component string, release *api.Release) *controlplane.Flags {
+	switch component {
+	case "etcd":
+		modelled, accepted := raft.FlagSet()
+		set := controlplane.NewFlags(component)
+		set.AddFlagSet(modelled)
+		set.Accept(accepted...)
+		return set
+	case apiServer:
+		return apiserver.FlagSet(release.Minor)
+	case controllerManager:
+		return controllers.FlagSet(release)
+	case kubeScheduler:
+		return scheduler.FlagSet(release)
+	case "kubelet":
+		return kubelet.FlagSet(release.Minor)
+	}
+	return kubeproxy.FlagSet()
+}
+
+// flagNames returns the names of all components' flags in a release. A name may appear several times.
+func flagNames(release *api.Release) []string {
+	var names []string
+	for _, component := range Components() {
+		modelled, accepted := flagSetOf(component, release).Names()
+		names = slices.Concat(names, modelled, accepted)
+	}
+	return names
+}
+
+// componentsWithFlag returns the components that have a flag in a release. If none has, it returns those that have it
+// in other releases, so that the check of their flags can say when it came or went.
+func componentsWithFlag(name string, release *api.Release) []string {
+	var modelling, accepting []string
+	for _, component := range Components() {
+		modelled, accepted := flagSetOf(component, release).Names()
+		switch {
+		case !release.HasFlag(component, name):
+		case slices.Contains(modelled, name):
+			modelling = append(modelling, component)
+		case slices.Contains(accepted, name):
+			accepting = append(accepting, component)
+		}
+	}
+	if len(modelling) > 0 && meansTheSameEverywhere(name) {
+		return modelling // on the others it would only give a warning
+	}
+	components := append(modelling, accepting...)
+	if len(components) > 0 {
+		return components
+	}
+	for _, flag := range api.VersionedFlags() {
+		if flag.Name == name && slices.Contains(Components(), flag.Component) {
+			components = append(components, flag.Component)
+		}
+	}
+	return components
+}
+
+// meansTheSameEverywhere reports whether one value of a flag makes sense for all components that have the flag.
+func meansTheSameEverywhere(flag string) bool {
+	return slices.Contains([]string{"leader-elect", leaseDurationFlag, renewDeadlineFlag, retryPeriodFlag,
+		"leader-elect-resource-lock", "leader-elect-resource-namespace", "kube-api-qps", "kube-api-burst",
+		"kube-api-content-type", "feature-gates", "profiling", "v"}, flag)
+}
+
+// flagValue returns the value that a component's flag has in the scenario's cluster, or "" if ksim does not model it.
+func (s *Scenario) flagValue(component, name string) string {
+	for _, flag := range slices.Backward(s.Spec.Flags[component]) {
+		if flag.Name == name {
+			return flag.Value
+		}
+	}
+	flag := flagSetOf(component, s.release()).Lookup(name)
+	if flag == nil {
+		return ""
+	}
+	if d, err := time.ParseDuration(flag.DefValue); err == nil && flag.Value.Type() == "duration" {
+		return Duration(d)
+	}
+	return flag.DefValue
+}
+
+const tolerationAdvice = "pods now stay on a lost node for their tolerationSeconds: try --set tolerationSeconds=60"
+
+// flagSuccessors says what replaces the flags that releases have removed.
+var flagSuccessors = map[string]string{
+	podEvictionTimeoutFlag:  tolerationAdvice,
+	"enable-taint-manager":  tolerationAdvice,
+	"port":                  "its successor is secure-port",
+	"insecure-port":         "its successor is secure-port",
+	"address":               "its successor is bind-address",
+	"insecure-bind-address": "its successor is bind-address",
+	"lock-object-name":      "its successor is leader-elect-resource-name",
+	"container-runtime":     "its successor is container-runtime-endpoint",
+	"network-plugin":        "the container runtime now reads the CNI configuration",
+}
+
+// missingFlag explains that a release does not have a flag of api.VersionedFlags: when it came, or when it went and
+// what replaces it.
+func missingFlag(component, name string, release *api.Release) string {
+	text := fmt.Sprintf("%s %s has no flag %q", component, release.MinorVersion(), name)
+	for _, flag := range api.VersionedFlags() {
+		switch {
+		case flag.Component != component || flag.Name != name:
+		case release.Minor < flag.First:
+			text += fmt.Sprintf(", which came with v1.%d", flag.First)
+		default:
+			text += fmt.Sprintf(", which v1.%d removed; %s", flag.Last+1, flagSuccessors[name])
+		}
+	}
+	return text
+}
+
+// ignoredEvictionFlags warns of a component's flags for the kind of eviction that the cluster does not use: by
+// --pod-eviction-timeout, or by taints and tolerations. The real programs ignore them without a word.
+func ignoredEvictionFlags(component string, release *api.Release, all Flags) []flagIssue {
+	byTimeout := func() bool {
+		var argv []string
+		for _, f := range all[controllerManager] {
+			argv = append(argv, "--"+f.Name+"="+f.Value)
+		}
+		return controllers.EvictsByTimeout(release, argv)
+	}
+	var issues []flagIssue
+	for i, f := range all[component] {
+		message := ""
+		switch f.Name {
+		case podEvictionTimeoutFlag:
+			if release.PodEvictionTimeoutFlag && !byTimeout() {
+				message = fmt.Sprintf("%s accepts %s and ignores it; %s", release.MinorVersion(), f.Name, tolerationAdvice)
+			}
+		case unreachableTolerationFlag, notReadyTolerationFlag:
+			if byTimeout() {
+				message = fmt.Sprintf("tolerationSeconds has no effect on a lost node in this %s cluster, which evicts pods "+
+					"after %s: try --set %[2]s=1m", release.MinorVersion(), podEvictionTimeoutFlag)
+			}
+		}
+		if message != "" {
+			issues = append(issues, flagIssue{index: i, message: message, warning: true})
+		}
+	}
+	return issues
+}
+
+// checkComponentFlags has the flags of a component parsed by the component itself.
+func checkComponentFlags(component string, release *api.Release, flags []spec.Flag) []flagIssue {
+	if component == "etcd" {
+		return checkEtcdFlags(flags)
+	}
+	set := flagSetOf(component, release)
+	var issues []flagIssue
+	modelled, accepted := set.Names()
+	for i, f := range flags {
+		switch {
+		case !release.HasFlag(component, f.Name):
+			issues = append(issues, flagIssue{index: i, message: missingFlag(component, f.Name, release)})
+		case slices.Contains(accepted, f.Name):
+			issues = append(
+				issues,
+				flagIssue{i, fmt.Sprintf("%s of %s is accepted and has no effect: ksim does not model it", f.Name,
+					component), false, true},
+			)
+		case !slices.Contains(modelled, f.Name):
+			issues = append(issues, flagIssue{i, fmt.Sprintf("%s %s has no flag %q%s", component, release.MinorVersion(), f.Name,
+				source.Suggest(f.Name, append(modelled, accepted...))), false, false})
+		default:
+			if err := set.Set(f.Name, f.Value); err != nil {
+				issues = append(issues, flagIssue{i, lastPart(err), true, false})
+			}
+			if gates, ok := set.Lookup(f.Name).Value.(interface{ Ignored() []string }); ok && len(gates.Ignored()) > 0 {
+				issues = append(issues, flagIssue{i, fmt.Sprintf("%s of %s has no effect for %s: ksim does not model it", f.Name,
+					component, strings.Join(gates.Ignored(), ", ")), true, true})
+			}
+		}
+	}
+	if !slices.ContainsFunc(issues, func(i flagIssue) bool { return !i.warning }) {
+		set.Problems(func(err error, names []string) {
+			at := slices.IndexFunc(flags, func(f spec.Flag) bool { return slices.Contains(names, f.Name) })
+			issues = append(issues, flagIssue{max(at, 0), err.Error(), true, false})
+		})
+	}
+	return issues
+}
+
+// checkEtcdFlags parses each flag by itself, then all together, for limits that they set each other.
+func checkEtcdFlags(flags []spec.Flag) []flagIssue {
+	var issues []flagIssue
+	var argv []string
+	for i, f := range flags {
+		arg := "--" + f.Name + "=" + f.Value
+		accepted, err := raft.CheckFlags([]string{arg})
+		switch {
+		case err != nil && strings.HasPrefix(err.Error(), "flag provided but not defined"):
+			issues = append(issues, flagIssue{i, "etcd has no flag " + fmt.Sprintf("%q", f.Name), false, false})
+		case err != nil && strings.HasPrefix(err.Error(), "invalid argument"):
+			issues = append(issues, flagIssue{i, lastPart(err), true, false})
+		default:
+			argv = append(argv, arg)
+			if len(accepted) > 0 {
+				issues = append(
+					issues,
+					flagIssue{i, f.Name + " of etcd is accepted and has no effect: ksim does not model it", false, true},
+				)
+			}
+		}
+	}
+	if _, err := raft.CheckFlags(argv); err != nil {
+		issues = append(issues, flagIssue{0, err.Error(), true, false})
+	}
+	return issues
+}
+
+// lastPart is what pflag says about the value, without the names of Go's functions.
+func lastPart(err error) string {
+	text := err.Error()
+	for _, noise := range []string{"strconv.ParseInt: ", "strconv.ParseUint: ", "strconv.ParseBool: ", "time: "} {
+		text = strings.ReplaceAll(text, noise, "")
+	}
+	return text
+}

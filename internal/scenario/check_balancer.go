@@ -1,0 +1,231 @@
+package scenario
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/lb/kubevip"
+)
+
+// Limits of load balancers. chosen.
+const (
+	maxBalancers = 2
+	leastInter   = 100 * time.Millisecond // more frequent health checks would take up most of a run's time
+)
+
+// balancerDefaults returns the defaults of a kind of load balancer, and the names of the settings that it accepts.
+// It returns nil for an unknown kind.
+func balancerDefaults(kind spec.Kind, in *LoadBalancer) (lb *spec.LoadBalancer, settings string) {
+	const cloudSettings = "check inter fall rise hairpin"
+	switch kind {
+	case spec.HAProxy, spec.Keepalived:
+		return haproxyDefaults(kind, spec.Placement(in.On))
+	case spec.PerNode:
+		return proxyDefaults(in.Proxy)
+	case spec.KubeVIP:
+		return &spec.LoadBalancer{On: spec.OnControlPlanes}, "on lease balance"
+	case spec.DNS:
+		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // chosen: the default of most DNS providers
+	case spec.AWS: // "Health checks for your target groups", 2022
+		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
+			cloudSettings
+	case spec.Azure: // "Load Balancer health probes": the least that it allows
+		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinFails},
+			cloudSettings
+	case spec.GCP: // gcloud compute health-checks create
+		return &spec.LoadBalancer{Check: "tcp", Inter: 5 * time.Second, Fall: 2, Rise: 2, Hairpin: spec.HairpinItself},
+			cloudSettings
+	}
+	return nil, ""
+}
+
+// proxyDefaults is balancerDefaults for a proxy on each node; the values are kubespray's (v2.28).
+func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
+	switch proxy {
+	case "haproxy":
+		return &spec.LoadBalancer{Proxy: proxy, Check: "/healthz", Inter: 15 * time.Second, Fall: 2, Rise: 2,
+			Timeout: 5 * time.Minute}, "proxy check inter fall rise timeout"
+	case "k3s":
+		return &spec.LoadBalancer{Proxy: "k3s-agent"}, "proxy"
+	}
+	return &spec.LoadBalancer{Proxy: "nginx", Timeout: 10 * time.Minute}, "proxy timeout failTimeout"
+}
+
+// haproxyDefaults is balancerDefaults for haproxy, with or without keepalived's check script.
+func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
+	// haproxy's own defaults are inter 2s, fall 3, rise 2 (configuration manual 5.2).
+	lb = &spec.LoadBalancer{On: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+		Timeout: time.Hour, Count: 1}
+	settings = "on check inter fall rise timeout nopreempt advertInt priority"
+	if kind == spec.Keepalived {
+		lb.On, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
+	}
+	switch {
+	case lb.On == spec.OnControlPlanes:
+		return lb, settings
+	case kind == spec.Keepalived:
+		return lb, settings + " zones"
+	}
+	return lb, settings + " count zones"
+}
+
+// checkLoadBalancer fills in the load balancer. By default there is one if there are several control plane nodes.
+func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
+	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
+	if b.Off {
+		return
+	}
+	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
+	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // as kubeadm's ha-considerations.md has it
+		kind = spec.Keepalived
+	}
+	lb, settings := balancerDefaults(kind, b)
+	if lb == nil { // the decoder has reported the kind
+		return
+	}
+	c.checkBalancerSettings(b, kind, strings.Fields(settings))
+	c.checkBalancerValues(b)
+	lb.Kind, lb.Check = kind, cmp.Or(b.Check, lb.Check)
+	lb.Inter, lb.Fall, lb.Rise = ptr.Deref(b.Inter, lb.Inter), ptr.Deref(b.Fall, lb.Fall), ptr.Deref(b.Rise, lb.Rise)
+	lb.Timeout, lb.NoPreempt = ptr.Deref(b.Timeout, lb.Timeout), ptr.Deref(b.Nopreempt, false)
+	lb.Count, lb.Zones = min(ptr.Deref(b.Count, lb.Count), maxBalancers), b.Zones
+	lb.TTL, lb.Hairpin = ptr.Deref(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
+	lb.FailTimeout = c.wholeSeconds(b.FailTimeout, "failTimeout", 0)
+	s.LoadBalancer = lb
+	if kind.Cloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
+		c.Problems.At(cmp.Or(c.Place(&b.Hairpin), c.Place(b)), "the only control plane node would never reach its own "+
+			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")
+	}
+	c.checkVRRP(b, s)
+	switch kind {
+	case spec.Keepalived:
+		c.checkScript(b, lb)
+	case spec.KubeVIP:
+		c.checkKubeVIP(b, s)
+	}
+	if apart := c.Place(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.Stretched() {
+		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes that")
+	}
+}
+
+// checkVRRP fills in how keepalived moves the shared address, and refuses these settings if no address is shared.
+func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
+	lb := s.LoadBalancer
+	if lb.On == spec.OnMachines && !s.Shared() {
+		for _, key := range []string{"nopreempt", "advertInt", "priority"} {
+			if value := c.Place(b).Meant().Get(key); value != nil {
+				c.Problems.At(value, "%s: this is only for two load balancers that share an address:  count: 2", key)
+			}
+		}
+		return
+	}
+	lb.AdvertInt = c.wholeSeconds(b.AdvertInt, "advertInt", 0)
+	if lb.AdvertInt > 255*time.Second { // the field of a VRRPv2 advertisement has one byte
+		c.wrong(b.AdvertInt, "advertInt: %s, want 1s to 255s", Duration(lb.AdvertInt))
+	}
+	// The other machines need a lower priority, and 255 is reserved for the owner of the address (RFC 3768).
+	lb.Priority = ptr.Deref(b.Priority, 0)
+	if b.Priority != nil && (lb.Priority < 2 || lb.Priority > 254) {
+		c.wrong(b.Priority, "priority: %d, want 2 to 254", lb.Priority)
+	}
+}
+
+// checkScript fills in keepalived's check script. The defaults are those of kubeadm's ha-considerations.md.
+func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
+	in := cmp.Or(b.Script, &CheckScript{})
+	lb.Script = spec.Script{Interval: c.wholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.Fall, 10),
+		Rise: ptr.Deref(in.Rise, 2), Weight: ptr.Deref(in.Weight, -2)}
+	c.checkStreaks(in.Fall, in.Rise)
+	switch weight := lb.Script.Weight; {
+	case weight < -253 || weight > 253:
+		c.wrong(in.Weight, "weight: %d, want -253 to 253", weight)
+	case weight != 0 && lb.NoPreempt:
+		c.warn(b.Nopreempt, 0, "nopreempt: a machine whose check script fails keeps the address, because the script only "+
+			"lowers its priority; with  script: {weight: 0}  it gives the address up")
+	}
+}
+
+// checkKubeVIP fills in kube-vip's settings, and refuses clusters that cannot have it.
+func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
+	in, e := cmp.Or(b.Lease, &Lease{}), kubevip.Defaults().Election
+	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
+	e.RenewDeadline = c.wholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
+	e.RetryPeriod = c.wholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
+	s.LoadBalancer.Lease = spec.Lease{Duration: e.LeaseDuration, RenewDeadline: e.RenewDeadline,
+		RetryPeriod: e.RetryPeriod}
+	s.LoadBalancer.Balance = b.Balance
+	if e.CheckTimes() != nil {
+		c.wrong(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
+			"renewDeadline longer than 1.2 times retryPeriod", e.LeaseDuration, e.RenewDeadline, e.RetryPeriod)
+	}
+	release, err := api.ParseRelease(s.Kubernetes)
+	switch {
+	case b.On == string(spec.OnMachines):
+		c.wrong(&b.On, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
+	case s.Install != spec.Kubeadm:
+		c.wrong(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
+	case err == nil && !release.LeaseLocks:
+		c.wrong(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
+	}
+}
+
+// wholeSeconds returns a setting that its program reads as a number of seconds, or the default.
+func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
+	if given != nil && (*given <= 0 || *given%time.Second != 0) {
+		c.wrong(given, "%s: %s, want whole seconds, 1s or more", what, Duration(*given))
+		return otherwise
+	}
+	return ptr.Deref(given, otherwise)
+}
+
+// checkStreaks refuses a fall or a rise below 1.
+func (c *checker) checkStreaks(fall, rise *int) {
+	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted
+		if count != nil && *count < 1 {
+			c.wrong(count, "%s: %d, want 1 or more", what, *count)
+		}
+	}
+}
+
+// checkBalancerSettings refuses the settings that belong to other kinds of load balancers.
+func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed []string) {
+	node := c.Place(b)
+	if node == nil {
+		return
+	}
+	for _, p := range node.Meant().Pairs {
+		if key := p.Key.Text; key != "kind" && !slices.Contains(allowed, key) {
+			c.Problems.At(p.Key, "%s: this setting does not apply to this load balancer (%s); allowed: %s", key, kind,
+				listed(allowed))
+		}
+	}
+}
+
+// checkBalancerValues refuses the values that no load balancer can have.
+func (c *checker) checkBalancerValues(b *LoadBalancer) {
+	if count := ptr.Deref(b.Count, 1); count < 1 || count > maxBalancers {
+		c.wrong(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
+	}
+	for i := range b.Zones {
+		if problems := validation.IsValidLabelValue(b.Zones[i]); b.Zones[i] == "" || problems != nil {
+			c.wrong(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
+		}
+	}
+	c.checkStreaks(b.Fall, b.Rise)
+	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: the same
+		if length != nil && *length == 0 {
+			c.wrong(length, "%s: 0, want more than 0", what)
+		}
+	}
+	if b.Inter != nil && *b.Inter > 0 && *b.Inter < leastInter {
+		c.wrong(b.Inter, "inter: %s, want %s or more", Duration(*b.Inter), Duration(leastInter))
+	}
+}

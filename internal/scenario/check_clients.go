@@ -1,0 +1,24 @@
+package scenario
+
+import "strings"
+
+// checkClients reads the recording of real clients.
+func (c *checker) checkClients() {
+	if c.Clients == "" {
+		return
+	}
+	text := c.Clients
+	if !strings.Contains(text, "{") {
+		data, ok := c.beside(c.Place(&c.Clients), text)
+		if text = string(data); !ok {
+			return
+		}
+	}
+	var err error
+	if c.Messages, err = readRecording(text, c.Spec); err != nil {
+		c.wrong(&c.Clients, "clients: %v", err)
+	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
+		c.wrong(&c.Clients, "clients: the last line, at %s, is after the end (%s)", Duration(c.Messages[n-1].At),
+			Duration(c.end))
+	}
+}

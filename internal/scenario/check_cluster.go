@@ -1,0 +1,281 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/pki"
+	"ksim/sim/cluster/spec"
+)
+
+// Limits and defaults of clusters that no source prescribes. chosen.
+const (
+	maxWorkers       = 5000 // Kubernetes' stated limit of nodes
+	maxMembers       = 9
+	defaultWorkers   = 2
+	defaultHA        = 3 // control plane nodes and etcd machines where there are several
+	defaultLatency   = 500 * time.Microsecond
+	defaultJitter    = 200 * time.Microsecond
+	defaultZoneDelay = time.Millisecond
+	defaultFsync     = time.Millisecond
+)
+
+// Components lists the components that take flags.
+func Components() []string {
+	return []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-proxy", "kube-scheduler", "kubelet"}
+}
+
+// Release returns the Kubernetes release of the cluster with its patch: v1.36.0.
+func (s *Scenario) Release() string { return s.release().Version() }
+
+func (s *Scenario) release() *api.Release {
+	release, err := api.ParseRelease(s.Spec.Kubernetes)
+	if err != nil {
+		panic(err) // cannot fail: it was checked
+	}
+	return release
+}
+
+// IsIn reports whether the cluster runs a release, however that is written.
+func (s *Scenario) IsIn(kubernetes string) bool {
+	release, err := api.ParseRelease(kubernetes)
+	return err == nil && release.Version() == s.Release()
+}
+
+// WithDefault returns the scenario as it would be with another default release. That is the scenario itself if its
+// file, a parameter or a dump names the release.
+func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
+	if s.Cluster.Kubernetes != "" || s.Dump != nil || s.IsIn(kubernetes) {
+		return s, nil
+	}
+	if _, err := api.ParseRelease(kubernetes); err != nil {
+		return nil, err
+	}
+	from := s.origin
+	from.Release = kubernetes
+	other, err := parse(from, s.set, s.seed)
+	if err == nil {
+		other.Seed = s.Seed // the command line may have set it
+	}
+	return other, err
+}
+
+// checkCluster fills in Spec.
+func (c *checker) checkCluster() {
+	in := &c.Cluster
+	s := &spec.Cluster{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
+		Flags: map[string][]spec.Flag(in.Flags)}
+	c.Spec, s.Age = s, in.Age
+	if named := cmp.Or(string(in.Kubernetes), c.origin.Release); named != "" {
+		release, err := api.ParseRelease(named)
+		if err != nil {
+			c.wrong(&in.Kubernetes, "kubernetes: %v", err)
+		} else {
+			s.Kubernetes = release.Name()
+			if release.Minor > api.ConfirmedMinor && in.Kubernetes != "" {
+				c.warn(&in.Kubernetes, 0, "kubernetes: ksim knows the API of %s; its defaults, feature gates and versions of "+
+					"etcd and CoreDNS are carried over from v1.%d", release.MinorVersion(), api.ConfirmedMinor)
+			}
+		}
+	}
+	if in.Age >= pki.Term {
+		c.wrong(&in.Age, "certificateAge: the cluster would not start, because certificates expire after 8760h")
+	}
+	s.StartLimit = ptr.Deref(in.StartLimit, 0)
+	if in.StartLimit != nil && s.StartLimit < 1 {
+		c.wrong(in.StartLimit, "startLimitBurst: %d, want 1 or more", s.StartLimit)
+	}
+	if in.Install == string(spec.Systemd) {
+		s.Install = spec.Systemd
+	}
+	if in.isCopy() && c.checkDump(in, s) {
+		c.checkLoadBalancer(in, s)
+	} else {
+		c.checkTopology(in, s)
+		c.checkZones(in)
+		c.checkLoadBalancer(in, s)
+		c.checkWorkers(in, s)
+	}
+	c.checkSpeed(in, s)
+	c.checkFlags(in, s)
+	c.checkAddons(in, s)
+}
+
+// checkAddons refuses what kubeadm's add-ons cannot have.
+func (c *checker) checkAddons(in *Cluster, s *spec.Cluster) {
+	s.Addons = in.Addons
+	switch {
+	case !in.Addons:
+	case s.Install != spec.Kubeadm:
+		c.wrong(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
+	case len(in.Flags["kube-proxy"]) > 0:
+		c.wrong(&in.Addons, "addons: kube-proxy is a DaemonSet then and takes no flags; a step can change the ConfigMap "+
+			"kube-proxy in kube-system")
+	}
+}
+
+func (c *checker) checkTopology(in *Cluster, s *spec.Cluster) {
+	s.Topology = spec.Topology(in.Topology)
+	if !slices.Contains([]spec.Topology{spec.Single, spec.Stacked, spec.External}, s.Topology) {
+		switch {
+		case in.Etcd.Given:
+			s.Topology = spec.External
+		case in.ControlPlanes.Count > 1:
+			s.Topology = spec.Stacked
+		default:
+			s.Topology = spec.Single
+		}
+	}
+	single := s.Topology == spec.Single
+	s.ControlPlanes = c.countMachines(&in.ControlPlanes, "controlPlanes", map[bool]int{true: 1, false: defaultHA}[single])
+	if single && s.ControlPlanes != 1 {
+		c.wrong(&in.ControlPlanes, "controlPlanes: %d, topology single has 1; stacked and external have several",
+			s.ControlPlanes)
+		s.ControlPlanes = 1
+	}
+	if s.Topology == spec.External {
+		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHA)
+	} else if in.Etcd.Given {
+		c.wrong(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has others", s.Topology)
+	}
+	s.Placed = map[spec.Role][]spec.Place{}
+	for _, m := range in.ControlPlanes.List {
+		s.Placed[spec.RoleControlPlane] = append(s.Placed[spec.RoleControlPlane], spec.Place(m))
+	}
+	for _, m := range in.Etcd.List {
+		s.Placed[spec.RoleEtcd] = append(s.Placed[spec.RoleEtcd], spec.Place(m))
+	}
+}
+
+// countMachines returns how many machines of a kind there are.
+func (c *checker) countMachines(m *Machines, what string, otherwise int) int {
+	if !m.Given {
+		return otherwise
+	}
+	if m.Count < 1 || m.Count > maxMembers {
+		c.wrong(m, "%s: %d, want 1 to %d", what, m.Count, maxMembers)
+		return otherwise
+	}
+	return m.Count
+}
+
+// checkPlace checks the name and the zone of a machine that a list has.
+func (c *checker) checkPlace(seen map[string]bool, name, zone *string) {
+	c.unique(seen, name, "machine")
+	if problems := validation.IsDNS1123Label(*name); *name != "" && problems != nil {
+		c.wrong(name, "name: %q is not a valid name for a machine: %s", *name, problems[0])
+	}
+	if *zone != "" && validation.IsValidLabelValue(*zone) != nil {
+		c.wrong(zone, "zone: %q is not a name of letters, digits and dashes", *zone)
+	}
+}
+
+func (c *checker) checkZones(in *Cluster) {
+	seen := map[string]bool{}
+	for i := range in.Zones {
+		zone := &in.Zones[i]
+		if problems := validation.IsValidLabelValue(*zone); *zone == "" || problems != nil {
+			c.wrong(zone, "zones: %q is not a name of letters, digits and dashes", *zone)
+		}
+		c.unique(seen, zone, "zone")
+	}
+}
+
+func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
+	count := in.Workers.Count
+	if !in.Workers.Given {
+		count = defaultWorkers
+	}
+	for i := 1; i <= count; i++ {
+		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i)})
+	}
+	if len(in.Workers.List) > maxWorkers {
+		c.wrong(&in.Workers, "workers: %d, want 0 to %d", len(in.Workers.List), maxWorkers)
+		return
+	}
+	seen := map[string]bool{spec.Admin: true}
+	for _, m := range s.Machines() {
+		seen[m.Name] = seen[m.Name] || m.Role == spec.RoleLoadBalancer
+	}
+	if s.Server() != s.FirstControlPlane() {
+		seen[s.Server()] = true
+	}
+	for _, list := range [][]Place{in.ControlPlanes.List, in.Etcd.List} {
+		for i := range list {
+			c.checkPlace(seen, &list[i].Name, &list[i].Zone)
+		}
+	}
+	for _, m := range s.Machines() {
+		seen[m.Name] = true
+	}
+	for i := range in.Workers.List {
+		w := &in.Workers.List[i]
+		c.checkPlace(seen, &w.Name, &w.Zone)
+		if w.Pods != nil && *w.Pods < 0 {
+			c.wrong(w.Pods, "pods: %d, want 0 or more", *w.Pods)
+		}
+		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.Pods, 0)}
+		if len(w.Labels) > 0 {
+			worker.Labels = map[string]string{}
+			for key, value := range w.Labels { // any order: into a map
+				worker.Labels[key] = string(value)
+			}
+			for _, e := range metav1validation.ValidateLabels(worker.Labels, field.NewPath("labels")) {
+				c.wrong(&w.Labels, "labels: %s", e.Detail)
+			}
+		}
+		for _, t := range w.Taints {
+			worker.Taints = append(worker.Taints, corev1.Taint{Key: t.Key, Value: t.Value, Effect: corev1.TaintEffect(t.Effect)})
+		}
+		s.Workers = append(s.Workers, worker)
+	}
+}
+
+// checkFlags looks up every flag in its component's release.
+func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
+	node := c.Place(&in.Flags)
+	release, err := api.ParseRelease(s.Kubernetes)
+	if node == nil || node.Kind != source.Map || err != nil {
+		return
+	}
+	for _, component := range node.Pairs {
+		if !slices.Contains(Components(), component.Key.Text) {
+			c.Problems.At(component.Key, "flags: no component %q%s; allowed: %s", component.Key.Text,
+				source.Suggest(component.Key.Text, Components()), listed(Components()))
+			continue
+		}
+		pairs := component.Value.Pairs
+		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
+		if !c.origin.Builtin || len(c.set) > 0 { // the-dead-flag sets an ignored flag on purpose
+			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
+		}
+		for _, issue := range issues {
+			if issue.index >= len(pairs) {
+				continue
+			}
+			at := pairs[issue.index].Key
+			if issue.onValue {
+				at = pairs[issue.index].Value
+			}
+			if issue.warning {
+				c.Warnings = append(
+					c.Warnings,
+					source.Problem{File: c.origin.Name, Line: at.Line, Column: at.Column, Message: issue.message},
+				)
+			} else {
+				c.Problems.At(at, "%s", issue.message)
+			}
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package scenario
+
+import (
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/source"
+	"ksim/sim/shell"
+)
+
+func (c *checker) checkFiles() {
+	node := c.Place(&c.Files)
+	if node == nil || node.Kind != source.Map {
+		return
+	}
+	for _, machine := range node.Pairs {
+		name := machine.Key.Text
+		if !c.hasMachine(name) {
+			c.Problems.At(machine.Key, "files: no machine %q%s; there are: %s", name, source.Suggest(name, c.machineNames()),
+				shortList(c.machineNames()))
+		}
+		c.checkPlaces(machine.Value.Pairs)
+		for _, file := range machine.Value.Pairs {
+			text := c.Files[name][file.Key.Text]
+			if text.From != "" {
+				data, ok := c.beside(file.Value.Get("from"), text.From)
+				if !ok {
+					continue
+				}
+				text.Text = string(data)
+				c.Files[name][file.Key.Text] = text
+			}
+			c.noteFile(file.Key.Text, file.Value, text)
+		}
+	}
+}
+
+// directories are on every machine, and so are those above them: hier(7), and where ksim installs files.
+var directories = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
+	"/etc/systemd/system", "/home", "/mnt", "/opt", "/root/.kube", "/srv", ManifestDir, "/usr/bin", "/usr/local/bin",
+	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}
+
+// checkPlaces sees to it that each file of a machine has a place of its own, which is no directory.
+func (c *checker) checkPlaces(files []source.Pair) {
+	why := map[string]string{} // directories, and why they are some
+	holds := func(dir, because string) {
+		for ; why[dir] == ""; dir = path.Dir(dir) {
+			why[dir] = because
+		}
+	}
+	for _, dir := range directories {
+		holds(dir, " of the machine")
+	}
+	names := map[string]string{} // by place
+	for _, file := range files {
+		name := file.Key.Text
+		if names[FilePath(name)] == "" {
+			names[FilePath(name)] = name
+		}
+		holds(path.Dir(FilePath(name)), ": "+strconv.Quote(name)+" lies there")
+	}
+	for _, file := range files {
+		name := file.Key.Text
+		place := FilePath(name)
+		switch {
+		case name == "" || strings.HasSuffix(name, "/"):
+			c.Problems.At(file.Key, "files: %q is not a valid name for a file", name)
+		case why[place] != "":
+			c.Problems.At(file.Key, "files: %q is a directory%s", name, why[place])
+		case names[place] != name:
+			c.Problems.At(file.Key, "files: %q is the same file as %q", name, names[place])
+		}
+	}
+}
+
+// Beside returns the files of the scenario's folder that were read for it.
+func (s *Scenario) Beside() []string { return s.beside }
+
+// beside reads a file of the scenario's folder that is not an etcd snapshot.
+func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
+	if data, ok = c.readBeside(at, name); ok && dump.IsSnapshot(data) {
+		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
+			name)
+		return nil, false
+	}
+	return data, ok
+}
+
+// readBeside reads a file of the scenario's folder.
+func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool) {
+	if !filepath.IsLocal(name) || strings.Contains(name, `\`) {
+		c.Problems.At(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
+		return nil, false
+	}
+	if c.origin.Open == nil {
+		c.Problems.At(at, "%q: there are no files beside this scenario", name)
+		return nil, false
+	}
+	data, err := c.origin.Open(name)
+	if err != nil {
+		c.Problems.At(at, "%q cannot be read: %v", name, err)
+		return nil, false
+	}
+	if len(data) > source.MaxBeside {
+		c.Problems.At(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxBeside)
+		return nil, false
+	}
+	c.Scenario.beside = append(c.Scenario.beside, name)
+	return data, true
+}
+
+// ManifestDir is where the scenario's manifests lie on the administrator's machine. chosen: out of the home directory.
+const ManifestDir = "/tmp/scenario"
+
+// FilePath returns where a file of the section files lies: relative names are in the home directory.
+func FilePath(name string) string {
+	if path.IsAbs(name) {
+		return path.Clean(name)
+	}
+	return path.Join(shell.Home, name)
+}

@@ -1,0 +1,494 @@
+package scenario
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/api/crd"
+	"ksim/sim/api/fields"
+	"ksim/sim/node/containerd"
+	"ksim/sim/node/containerd/images"
+)
+
+// checkObject checks the object of a document, or each of a List.
+func (m *manifestChecker) checkObject(raw map[string]any) {
+	apiVersion, kind := m.root.Get("apiVersion"), m.root.Get("kind")
+	if apiVersion == nil || kind == nil {
+		m.atNode(m.root, "apiVersion or kind is missing, want a Kubernetes object")
+		return
+	}
+	if items := m.root.Get("items"); items != nil || kind.Text == "List" && apiVersion.Text == "v1" {
+		m.checkItems(raw)
+		return
+	}
+	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
+	mapping := m.release.Mapping(gvk)
+	if mapping == nil {
+		mapping = m.release.CustomMapping(m.custom, gvk)
+	}
+	if mapping == nil {
+		m.unknownKind(apiVersion, kind)
+		return
+	}
+	m.checkBehaviours()
+	m.checkHooks(mapping.GVK.Kind)
+	m.checkUnplayed(mapping.GVK.Kind)
+	obj := m.decode(mapping, raw)
+	if obj == nil {
+		return
+	}
+	if why := mapping.Resource.Note(); why != "" {
+		m.note("kind "+kind.Text, kind, "%s is stored and listed: %s", kind.Text, why)
+	} else if why := mapping.Resource.WarningOf(obj); why != "" && !m.typed {
+		m.note(why, kind, "%s", why)
+	}
+	if t := containerd.Template(obj); t != nil {
+		for _, image := range containerd.Guessed(t.Annotations, &t.Spec) {
+			m.note("image "+images.Find(image, nil).Repository, kind, "%s", containerd.GuessWarning(image))
+		}
+	}
+	m.validate(mapping.Resource, obj)
+	if service, ok := obj.(*corev1.Service); ok {
+		m.checkTopology()
+		*m.services = append(*m.services, service)
+	}
+	if u, ok := obj.(*unstructured.Unstructured); ok && crd.Is(u) {
+		m.define(u, kind)
+	}
+}
+
+// define notes which kinds a definition makes for the manifests that follow.
+func (m *manifestChecker) define(u *unstructured.Unstructured, kind *source.Node) {
+	d, _, err := crd.Read(u)
+	if err != nil || d.Preferred() == nil {
+		return
+	}
+	m.defined = append(m.defined, api.CustomResource(d, d.Preferred()))
+	for i := range d.Spec.Versions {
+		v := &d.Spec.Versions[i]
+		if v.Schema == nil {
+			continue
+		}
+		if unchecked := v.Schema.OpenAPIV3Schema.Unchecked(); len(unchecked) > 0 {
+			m.note("schema of "+d.Name+" "+v.Name, kind, "of the schema of %s in %s nothing looks at %s", d.Spec.Names.Kind,
+				v.Name, strings.Join(unchecked, ", "))
+		}
+	}
+}
+
+func (m *manifestChecker) checkItems(raw map[string]any) {
+	list := m.root
+	items := list.Get("items")
+	values, _ := raw["items"].([]any)
+	if items == nil || items.Kind != source.List || len(items.Items) != len(values) {
+		m.atNode(list, "items is missing, want a list of Kubernetes objects")
+		return
+	}
+	for i, item := range items.Items {
+		value, ok := values[i].(map[string]any)
+		if m.root = item; !ok {
+			m.atNode(item, "%s, want a Kubernetes object", item.Describe())
+			continue
+		}
+		if item.Get("kind") == nil && item.Get("apiVersion") == nil {
+			api.NameItem(raw, value)
+			for _, key := range []string{"apiVersion", "kind"} {
+				if text, ok := value[key].(string); ok {
+					item.Set(key, text)
+				}
+			}
+		}
+		m.checkObject(value)
+	}
+	m.root = list
+}
+
+// note adds a warning about something that is valid but has no effect.
+func (m *manifestChecker) note(key string, at *source.Node, format string, args ...any) {
+	line, column := m.position(at.Line, at.Column)
+	m.notes.add(key, source.Problem{File: m.problems.File, Line: line, Column: column,
+		Message: fmt.Sprintf(format, args...)})
+}
+
+// decode reads the object strictly and returns nil if that fails. A value of the wrong type is reported and left out,
+// so that later mistakes are found too.
+func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.Object {
+	mapping.Convert(raw)
+	good := true
+	for {
+		text, err := json.Marshal(raw)
+		if err != nil {
+			m.atNode(m.root, "%v", err)
+			return nil
+		}
+		read, err := mapping.Decode(text)
+		if err == nil {
+			good = good && len(read.Unknown) == 0
+			for _, problem := range read.Unknown {
+				m.strictProblem(problem.Error(), reflect.TypeOf(read.Object))
+			}
+			for i := range read.Findings {
+				good = m.finding(mapping, &read.Findings[i]) && good
+			}
+			if good {
+				return read.Object
+			}
+			return nil
+		}
+		good = false
+		if !m.tellMisfits(mapping, raw) {
+			m.atNode(m.root, "%s", strings.TrimPrefix(err.Error(), "json: "))
+			return nil
+		}
+	}
+}
+
+// tellMisfits reports the values that are no such thing as their fields want, and takes them out. They are those that
+// fail without all others, too: not every error names its field.
+func (m *manifestChecker) tellMisfits(mapping *api.Mapping, raw map[string]any) (found bool) {
+	var wrong string
+	fails := func(part any) bool {
+		object := part.(map[string]any)
+		object["apiVersion"], object["kind"] = raw["apiVersion"], raw["kind"]
+		text, err := json.Marshal(object)
+		if err == nil {
+			_, err = mapping.Decode(text)
+		}
+		if err != nil {
+			wrong = strings.TrimPrefix(err.Error(), "json: ")
+		}
+		return err != nil
+	}
+	misfits(raw, fails, func(path []string) {
+		found = true
+		m.misfit(path, wrong)
+	})
+	return found
+}
+
+// wantedType is in errors about a value of another JSON type.
+var wantedType = regexp.MustCompile(`unmarshal .* of type (\S+)$`)
+
+func (m *manifestChecker) misfit(path []string, wrong string) {
+	node := m.root
+	for _, key := range path {
+		node = node.Find("[" + strings.Trim(key, "[]") + "]")
+	}
+	what := node.Describe()
+	if what[0] == '"' && isBoolean(node) {
+		what = node.Text + " (without quotes a boolean)"
+	}
+	if wanted := wantedType.FindStringSubmatch(wrong); wanted != nil {
+		wrong = ", want " + wanted[1]
+	} else {
+		wrong = ": " + wrong
+	}
+	m.atNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
+}
+
+// misfits takes out the values with which alone the whole fails, and tells their paths: keys, and indices as [0]. It
+// returns true, and does nothing, if that holds of from itself, whatever is in it.
+func misfits(from any, fails func(whole any) bool, tell func(path []string)) (itself bool) {
+	below := func(key string, value any, alone func(any) bool) (misfit bool) {
+		if value == nil || !alone(value) {
+			return false
+		}
+		misfit = misfits(value, alone, func(path []string) { tell(append([]string{key}, path...)) })
+		if misfit {
+			tell([]string{key})
+		}
+		return misfit
+	}
+	switch from := from.(type) {
+	case map[string]any:
+		if fails(map[string]any{}) {
+			return true
+		}
+		for _, key := range slices.Sorted(maps.Keys(from)) {
+			if below(key, from[key], func(value any) bool { return fails(map[string]any{key: value}) }) {
+				delete(from, key)
+			}
+		}
+		return false
+	case []any:
+		if fails([]any{}) {
+			return true
+		}
+		for i, item := range from {
+			if below("["+strconv.Itoa(i)+"]", item, func(value any) bool { return fails([]any{value}) }) {
+				from[i] = nil
+			}
+		}
+		return false
+	}
+	return true
+}
+
+var indices = regexp.MustCompile(`\[\d+\]`)
+
+// finding warns about a field that ksim ignores. It returns false if the release does not know the field.
+func (m *manifestChecker) finding(mapping *api.Mapping, f *fields.Finding) bool {
+	node := m.root
+	parent, last := "", f.Path
+	if i := strings.LastIndexByte(f.Path, '.'); i >= 0 {
+		parent, last = f.Path[:i], f.Path[i+1:]
+	}
+	if above := m.root.Find(parent); above != nil {
+		node = above
+		if key := above.Key(last); key != nil {
+			node = key
+		}
+	}
+	if f.Kind == fields.Unknown {
+		m.atNode(node, "%s", f.String())
+		return false
+	}
+	m.note(mapping.GVK.Kind+" "+indices.ReplaceAllString(f.Path, "[]")+" "+f.Why, node, "%s", f.String())
+	return true
+}
+
+// unknownKind says why a kind cannot be stored, and what can.
+func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
+	var elsewhere, kinds, siblings []string // versions that have the kind, all kinds, those of the version
+	for _, r := range api.Resources() {
+		versions := m.release.Versions(r)
+		if r.GVK.Kind == kind.Text {
+			elsewhere = append(elsewhere, versions...)
+		}
+		if len(versions) > 0 {
+			kinds = append(kinds, r.GVK.Kind)
+		}
+		if slices.Contains(versions, apiVersion.Text) {
+			siblings = append(siblings, r.GVK.Kind)
+		}
+	}
+	what := fmt.Sprintf("no kind %q in version %q", kind.Text, apiVersion.Text)
+	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
+	if m.release.CustomMapping(m.defined, gvk) != nil {
+		m.atNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
+			"CustomResourceDefinition belongs into a manifest before this one", what)
+		return
+	}
+	first, last, known := api.Since(gvk)
+	if known {
+		what += " in " + m.release.MinorVersion() + ": " + span(first, last)
+	}
+	switch {
+	case len(elsewhere) > 0:
+		m.atNode(apiVersion, "%s; it is in %s", what, strings.Join(elsewhere, ", "))
+	case known:
+		m.atNode(apiVersion, "%s", what)
+	case len(siblings) > 0:
+		m.atNode(kind, "%s%s; there are: %s", what, source.Suggest(kind.Text, kinds), strings.Join(siblings, ", "))
+	default:
+		hint := source.Suggest(kind.Text, kinds)
+		for _, gvk := range m.release.Kinds() {
+			if strings.Contains(hint, strconv.Quote(gvk.Kind)) {
+				hint += "; " + gvk.Kind + " is in " + gvk.GroupVersion().String()
+			}
+		}
+		m.atNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
+			"this one defines", what, hint, m.release.MinorVersion())
+	}
+}
+
+// span words the releases that have something.
+func span(first, last int) string {
+	switch {
+	case last == 0:
+		return fmt.Sprintf("it was added in v1.%d", first)
+	case first == api.OldestMinor:
+		return fmt.Sprintf("it was removed in v1.%d", last+1)
+	}
+	return fmt.Sprintf("it was added in v1.%d and removed in v1.%d", first, last+1)
+}
+
+var quotedPath = regexp.MustCompile(`"([^"]+)"$`)
+
+// strictProblem reports an unknown or duplicate field of an object where it stands.
+func (m *manifestChecker) strictProblem(message string, object reflect.Type) {
+	node := m.root
+	if path := quotedPath.FindStringSubmatch(message); path != nil {
+		parent, last := "", path[1]
+		if i := strings.LastIndexByte(last, '.'); i >= 0 {
+			parent, last = last[:i], last[i+1:]
+		}
+		if above := m.root.Find(parent); above != nil && above.Key(last) != nil {
+			node = above.Key(last)
+		}
+		if there := source.JSONKeys(object, parent); strings.HasPrefix(message, "unknown") && len(there) > 0 {
+			message += source.Suggest(last, there) + "; allowed: " + strings.Join(source.Nearest(last, there), ", ")
+		}
+	}
+	m.atNode(node, "%s", message)
+}
+
+// yamlBooleans are the words that YAML 1.1, which Kubernetes reads, takes for booleans.
+const yamlBooleans = " y yes on true n no off false "
+
+func isBoolean(n *source.Node) bool {
+	return n.Style == source.Plain && strings.Contains(yamlBooleans, " "+strings.ToLower(n.Text)+" ")
+}
+
+func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
+	switch {
+	case res == api.Namespaces:
+		*m.namespaces = append(*m.namespaces, obj.GetName())
+	case !res.Namespaced:
+	case obj.GetNamespace() == "":
+		obj.SetNamespace(corev1.NamespaceDefault)
+	case !slices.Contains(*m.namespaces, obj.GetNamespace()):
+		m.atNode(m.root.Find("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
+			obj.GetNamespace(), source.Suggest(obj.GetNamespace(), *m.namespaces), listed(*m.namespaces))
+	}
+	api.PrepareForCreate(obj)
+	api.SetDefaults(obj)
+	for _, e := range api.Validate(res, obj) {
+		node := m.root.Find(e.Field)
+		if node == nil {
+			node = m.root
+		}
+		m.atNode(node, "%s", e.Error())
+	}
+}
+
+// checkTopology notes annotations that ask for endpoints nearby (pkg/apis/core/v1 annotation_key_constants.go, v1.36).
+func (m *manifestChecker) checkTopology() {
+	annotations := m.lookup("metadata.annotations")
+	if annotations == nil {
+		return
+	}
+	for _, name := range []string{corev1.AnnotationTopologyMode, corev1.DeprecatedAnnotationTopologyAwareHints} {
+		if asked := annotations.Get(name); asked != nil && strings.EqualFold(asked.Text, "auto") {
+			m.note(name, asked, "%s is not modelled: all endpoints get requests alike", name)
+		}
+	}
+}
+
+// checkBehaviours reads the annotations container.ksim.dev/NAME of a pod or pod template.
+func (m *manifestChecker) checkBehaviours() {
+	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
+		annotations := m.lookup(path + "metadata.annotations")
+		if annotations == nil {
+			continue
+		}
+		var containers []string
+		for _, list := range []string{"containers", "initContainers"} {
+			if found := m.lookup(path + "spec." + list); found != nil {
+				for _, container := range found.Items {
+					if name := container.Get("name"); name != nil {
+						containers = append(containers, name.Text)
+					}
+				}
+			}
+		}
+		for _, pair := range annotations.Pairs {
+			name, ours := strings.CutPrefix(pair.Key.Text, containerd.AnnotationPrefix)
+			if !ours {
+				continue
+			}
+			if !slices.Contains(containers, name) {
+				m.atNode(pair.Key, "no container %q%s; there are: %s", name, source.Suggest(name, containers), listed(containers))
+			}
+			if _, err := containerd.ParseBehaviour(pair.Value.Text); err != nil {
+				m.atNode(pair.Value, "%v", err)
+			}
+		}
+	}
+}
+
+// checkHooks warns about lifecycle hooks whose command ksim does not run.
+func (m *manifestChecker) checkHooks(kind string) {
+	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
+		for _, list := range []string{"containers", "initContainers"} {
+			containers := m.lookup(path + "spec." + list)
+			if containers == nil {
+				continue
+			}
+			for i, container := range containers.Items {
+				for _, hook := range []string{"postStart", "preStop"} {
+					m.checkHook(fmt.Sprintf("%sspec.%s[%d].lifecycle.%s.exec.command", path, list, i, hook),
+						container.Get("lifecycle").Get(hook).Get("exec").Get("command"), kind)
+				}
+			}
+		}
+	}
+}
+
+func (m *manifestChecker) checkHook(path string, command *source.Node, kind string) {
+	if command == nil || command.Kind != source.List {
+		return
+	}
+	var argv []string
+	for _, word := range command.Items {
+		argv = append(argv, word.Text)
+	}
+	if foreign := containerd.Foreign(argv); foreign != "" {
+		m.note(kind+" "+indices.ReplaceAllString(path, "[]"), command,
+			"%s: ksim does not have %s: it takes no time and succeeds", path, foreign)
+	}
+}
+
+// checkUnplayed warns about containers that must end (init containers, Jobs) but whose command ksim does not run.
+func (m *manifestChecker) checkUnplayed(kind string) {
+	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
+		for _, list := range []string{"initContainers", "containers"} {
+			containers := m.lookup(path + "spec." + list)
+			if containers == nil || list == "containers" && kind != "Job" && kind != "CronJob" {
+				continue
+			}
+			for i, container := range containers.Items {
+				if policy := container.Get("restartPolicy"); policy == nil && !m.ends(container, path) {
+					at := fmt.Sprintf("%sspec.%s[%d]", path, list, i)
+					m.note(kind+" "+indices.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
+						"does not run its program; to change that, annotate the pod with %s%s: \"runs=5s exits=1\"", at,
+						containerd.UnplayedFor, containerd.AnnotationPrefix, container.Get("name").Text)
+				}
+			}
+		}
+	}
+}
+
+// ends reports whether a container of the pod at a path ends by itself, or says itself what it does.
+func (m *manifestChecker) ends(container *source.Node, path string) bool {
+	name := container.Get("name")
+	if name == nil {
+		return true // and wrong
+	}
+	if annotations := m.lookup(path + "metadata.annotations"); annotations != nil &&
+		annotations.Get(containerd.AnnotationPrefix+name.Text) != nil {
+		return true
+	}
+	var argv []string
+	for _, key := range []string{"command", "args"} {
+		if words := container.Get(key); words != nil {
+			for _, word := range words.Items {
+				argv = append(argv, word.Text)
+			}
+		}
+	}
+	return containerd.Foreign(argv) == ""
+}
+
+// lookup returns the node at exactly that path, nil if there is none.
+func (m *manifestChecker) lookup(path string) *source.Node {
+	n := m.root
+	for _, key := range strings.Split(path, ".") {
+		if n = n.Get(key); n == nil {
+			return nil
+		}
+	}
+	return n
+}

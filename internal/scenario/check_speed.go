@@ -1,0 +1,95 @@
+package scenario
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
+)
+
+// maxLoad is how many writes a second a load may have. chosen: beyond it the processors of a real member matter, and
+// ksim does not model them.
+const maxLoad = 2000
+
+// delayFields is Delay as a plain struct.
+type delayFields Delay
+
+// DecodeNode reads a duration, or {p50, p99}.
+func (t *Delay) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Map {
+		d.Decode(n, (*delayFields)(t))
+		return
+	}
+	d.DecodeValue(n, &t.P50)
+}
+
+// Schema returns the JSON Schema.
+func (t *Delay) Schema() map[string]any {
+	return source.OrParameter(source.DurationSchema(), source.Schema(reflect.TypeFor[delayFields]()))
+}
+
+// checkSpeed fills in the network, the disks and the load.
+func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
+	net, n := &in.Network, &s.Network
+	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
+	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
+	near, far := net.P99, net.P99 // a p99 beside both times belongs to each that it fits
+	if between := ptr.Deref(net.BetweenZones.P50, defaultZoneDelay); net.BetweenZones.P50 != nil && net.Latency.P50 == nil {
+		near = nil
+	} else if between == 0 || ptr.Deref(far, 0) < between { // 0 means that latency counts between zones, too
+		far = nil
+	}
+	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
+	n.BetweenZones, n.BetweenZonesP99 = c.checkDelay(&net.BetweenZones, "betweenZones", defaultZoneDelay, far)
+	if in.Disk.P99 != nil && in.Disk.Fsync.P99 != nil {
+		c.wrong(in.Disk.P99, "p99: fsync has a p99 of its own; keep one of the two")
+	}
+	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.BetweenZones.P99 != nil) {
+		c.wrong(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
+	}
+	c.checkDistances(net, s)
+	s.Load = spec.Load{Nodes: ptr.Deref(in.Load.Nodes, 0), Writes: ptr.Deref(in.Load.Writes, 0)}
+	if nodes := s.Load.Nodes; in.Load.Nodes != nil && (nodes < s.Nodes() || nodes > maxWorkers) {
+		c.wrong(in.Load.Nodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.Nodes(), maxWorkers)
+	}
+	if s.Load.Writes < 0 || s.Load.Writes > maxLoad {
+		c.wrong(in.Load.Writes, "writes: %d, want 0 to %d a second", s.Load.Writes, maxLoad)
+	}
+}
+
+// checkDistances warns of a time that does not count where its author probably expects it.
+func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
+	all, n := s.Machines(), s.Network
+	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
+	switch between := cmp.Or(net.BetweenZones.P50, net.BetweenZones.P99); {
+	case !zoned && between != nil && (n.BetweenZones > defaultZoneDelay || n.BetweenZonesP99 > 0):
+		c.warn(between, 0, "betweenZones: it has no effect, because no machine has a zone; add  zones: [a, b, c]  or "+
+			"set latency")
+	case zoned && between == nil && n.Latency > n.BetweenZones:
+		c.warn(net.Latency.P50, 0, "latency: it counts only inside a zone, and the zones stay %s apart; set "+
+			"betweenZones, too", Duration(n.BetweenZones))
+	}
+}
+
+// checkDelay returns the median and the p99 of a time, 0 for no p99. beside is the p99 that is written next to it.
+func (c *checker) checkDelay(t *Delay, what string, otherwise time.Duration, beside *time.Duration) (
+	median, p99 time.Duration) {
+	given := t.P99
+	if given == nil {
+		given = beside
+	}
+	median, p99 = ptr.Deref(t.P50, otherwise), ptr.Deref(given, 0)
+	switch {
+	case given == nil:
+	case median == 0:
+		c.wrong(given, "p99: %s is 0, and a p99 needs a median above 0", what)
+	case p99 < median:
+		c.wrong(given, "p99: %s, want at least the median of %s, %s", Duration(p99), what, Duration(median))
+	}
+	return median, p99
+}

@@ -1,0 +1,168 @@
+package scenario
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/shell"
+)
+
+// Defaults of the format, as docs/scenarios.md describes them.
+const (
+	AfterLastStep      = 2 * time.Minute
+	DefaultWhenTimeout = 10 * time.Minute
+
+	// DrillLimit is how long the prompt of a drill is open at most, unless timeLimit says otherwise.
+	DrillLimit = time.Hour
+)
+
+// MaxLength is how long a run may last, in virtual time. chosen: a month, which takes half a minute.
+const MaxLength = 30 * 24 * time.Hour
+
+// checkLength reports a time beyond MaxLength, which would take too long to simulate.
+func (c *checker) checkLength(key string, length *time.Duration) {
+	if length != nil && *length > MaxLength {
+		c.wrong(length, "%s: %s, want at most %s (30 days)", key, Duration(*length), Duration(MaxLength))
+	}
+}
+
+// StepTimeLimit is how long a step may take where no duration says when the run ends. chosen: longer than whatever ends by
+// itself, and over in a moment.
+const StepTimeLimit = time.Hour
+
+func (c *checker) machineNames() []string {
+	var names []string
+	for _, m := range c.machines {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+func (c *checker) hasMachine(name string) bool {
+	for _, m := range c.machines {
+		if m.Name == name {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *checker) checkSteps() {
+	seen := map[string]bool{}
+	var last time.Duration // the earliest time when the last step can begin
+	c.end = ptr.Deref(c.Duration, 0)
+	for i := range c.Steps {
+		s := &c.Steps[i]
+		if node := c.Place(s); node != nil {
+			s.Line = node.Line
+		}
+		c.unique(seen, &s.Name, "step")
+		c.checkStep(s, &last)
+	}
+	if c.Duration == nil && c.allTimed() {
+		c.end = last + AfterLastStep
+	}
+	c.checkRequests(max(c.end, last))
+	for i := range c.Notes {
+		if n := &c.Notes[i]; c.end > 0 && n.At > c.end {
+			c.wrong(&n.At, "at: %s is after the end (%s)", Duration(n.At), Duration(c.end))
+		}
+	}
+	slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
+}
+
+// checkStep checks a step that begins at last or later, and moves last on.
+func (c *checker) checkStep(s *Step, last *time.Duration) {
+	if s.Name == "" {
+		s.Name = FirstLine(s.Run)
+	}
+	c.checkStart(s, last)
+	c.checkLength("at", s.At)
+	c.checkLength("after", s.After)
+	c.checkLength("timeout", s.Timeout)
+	c.checkLength("interrupt", s.Interrupt)
+	c.machine(&s.On, "on")
+	if s.Output != "" {
+		if _, err := regexp.Compile(s.Output); err != nil {
+			c.wrong(&s.Output, "output: %v", err)
+		}
+	}
+	if strings.TrimSpace(s.Run) == "" {
+		if c.Place(&s.Run) != nil && c.Place(&s.Run).Kind == source.Scalar {
+			c.wrong(&s.Run, "run: nothing to run")
+		}
+		return
+	}
+	c.typed = append(c.typed, s.Run)
+	if s.Exit.Status != 0 {
+		return // the step expects to fail, so its mistakes are intended
+	}
+	for _, issue := range shell.Check(s.Run, c.Spec, c.typed...) {
+		if s.Exit.Any { // it may fail, as in a saved session, but hardly because of a typing error
+			c.warn(&s.Run, issue.Offset, "%s", issue.Message)
+			continue
+		}
+		c.Problems.Within(c.Place(&s.Run), issue.Offset, "%s", issue.Message)
+	}
+}
+
+func (c *checker) checkStart(s *Step, last *time.Duration) {
+	starts := 0
+	for _, given := range []bool{s.At != nil, s.After != nil, s.When != ""} {
+		if given {
+			starts++
+		}
+	}
+	if starts > 1 {
+		c.wrong(s, "step %q has more than one of at, after, when; allowed is one", s.Name)
+	}
+	c.checkCondition(&s.When)
+	if s.Timeout != nil && s.When == "" {
+		c.wrong(s.Timeout, "timeout: says how long when waits; this step has none")
+	}
+	if s.At == nil {
+		*last += ptr.Deref(s.After, 0)
+		c.checkBeforeEnd("after", s.After, *last)
+		return
+	}
+	c.checkBeforeEnd("at", s.At, *s.At)
+	if *s.At < *last {
+		c.wrong(s.At, "at: %s is before the step above it (%s); steps run in the order of the file", Duration(*s.At),
+			Duration(*last))
+	}
+	*last = max(*last, *s.At)
+}
+
+// checkBeforeEnd reports a step that begins after the end of the run, and warns of one that begins right there. given
+// is the time that the file has.
+func (c *checker) checkBeforeEnd(key string, given *time.Duration, begins time.Duration) {
+	switch end := c.end; {
+	case given == nil || end == 0 || begins < end:
+	case begins > end:
+		c.wrong(given, "%s: the step begins at %s, after the end (duration: %s)", key, Duration(begins), Duration(end))
+	default:
+		c.warn(given, 0, "%s: the step begins when the run ends (duration: %s), so nothing shows what it does", key,
+			Duration(end))
+	}
+}
+
+// allTimed reports whether the time of every step is known before the run.
+func (s *Scenario) allTimed() bool {
+	for _, step := range s.Steps {
+		if step.At == nil {
+			return false
+		}
+	}
+	return true
+}
+
+func FirstLine(text string) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+	return line
+}

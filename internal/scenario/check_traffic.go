@@ -1,0 +1,229 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/validation"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
+)
+
+// Defaults of probes: the period is chosen.
+const (
+	trafficTimeout       = 10 * time.Second
+	trafficLate          = time.Second
+	DefaultProbeInterval = time.Second
+)
+
+// ServiceRef is what a probe of a Service asks for.
+type ServiceRef struct{ Namespace, Name, Port string }
+
+func (t *ServiceRef) String() string { return t.Namespace + "/" + t.Name }
+
+// ParseServiceRef reads "name", "namespace/name", either with ":port" behind it; the port is a number or a name.
+func ParseServiceRef(text string) (ServiceRef, error) {
+	t := ServiceRef{Namespace: metav1.NamespaceDefault}
+	rest, port, hasPort := strings.Cut(text, ":")
+	if namespace, name, ok := strings.Cut(rest, "/"); ok {
+		t.Namespace, rest = namespace, name
+	}
+	t.Name, t.Port = rest, port
+	const want = "want name or namespace/name, with :port behind it for another than the first port"
+	if problems := validation.ValidateNamespaceName(t.Namespace, false); problems != nil {
+		return t, fmt.Errorf("%q: %q is not a valid namespace; %s", text, t.Namespace, want)
+	}
+	if problems := validation.NameIsDNS1035Label(t.Name, false); problems != nil {
+		return t, fmt.Errorf("%q: %q is not a valid name for a Service; %s", text, t.Name, want)
+	}
+	number, err := strconv.Atoi(port)
+	named := err != nil && utilvalidation.IsDNS1123Label(port) == nil
+	if hasPort && !named && utilvalidation.IsValidPortNum(number) != nil {
+		return t, fmt.Errorf("%q: %q is not a port; %s", text, port, want)
+	}
+	return t, nil
+}
+
+// PortOf returns the port of a Service that the target names, the first one if it names none.
+func (t *ServiceRef) PortOf(service *corev1.Service) (*corev1.ServicePort, error) {
+	var ports []string
+	for i := range service.Spec.Ports {
+		p := &service.Spec.Ports[i]
+		number := strconv.Itoa(int(p.Port))
+		if t.Port != "" && t.Port != number && (t.Port != p.Name || p.Name == "") {
+			ports = append(ports, strings.Trim(number+" "+p.Name, " "))
+			continue
+		}
+		if p.Protocol != corev1.ProtocolTCP && p.Protocol != "" {
+			return nil, fmt.Errorf("port %s of %s is %s; probes use only TCP", number, t, p.Protocol)
+		}
+		return p, nil
+	}
+	return nil, fmt.Errorf("%s has no port %q; it has: %s", t, t.Port, listed(ports))
+}
+
+// CheckReachable reports what keeps probes from a Service that is defined like that, whatever happens to its pods.
+func (t *ServiceRef) CheckReachable(service *corev1.Service) error {
+	switch {
+	case service.Spec.Type == corev1.ServiceTypeExternalName:
+		return fmt.Errorf("%s is an ExternalName Service: it points outside the cluster, where there is nothing", t)
+	case service.Spec.ClusterIP == corev1.ClusterIPNone:
+		return fmt.Errorf("%s is a headless Service: it has no cluster IP for a probe to use", t)
+	}
+	_, err := t.PortOf(service)
+	return err
+}
+
+func (c *checker) checkTraffic() {
+	seen := map[string]bool{}
+	for i := range c.Traffic {
+		t := &c.Traffic[i]
+		c.unique(seen, &t.Name, "traffic")
+		c.machine(&t.From, "from")
+		switch {
+		case t.Service != "" && t.API != "":
+			c.wrong(&t.API, "service and api: a probe has only one of them")
+		case c.Place(&t.Service) != nil:
+			c.checkService(t)
+		case t.API == "heartbeat" && t.From != "":
+			c.wrong(&t.From, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
+		case c.Place(&t.API) == nil:
+			c.wrong(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
+		}
+		if t.API != "" && t.API != "read" && t.API != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
+			c.wrong(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
+				"and dashes", t.Name)
+		}
+		if t.Every != nil && *t.Every < time.Millisecond {
+			c.wrong(t.Every, "every: %s, want 1ms or more", Duration(*t.Every))
+		}
+		if t.Timeout != nil && *t.Timeout == 0 {
+			c.wrong(t.Timeout, "timeout: 0, want more than 0")
+		}
+		if length := c.Scenario.Duration; length != nil && t.Begins > *length {
+			c.wrong(&t.Begins, "begins: %s, but the run ends at %s, so the probe would send nothing", Duration(t.Begins),
+				Duration(*length))
+		}
+	}
+}
+
+// MaxRequests is how many requests all probes may send in a run. chosen: they take half a minute.
+const MaxRequests = 1_000_000
+
+// checkRequests reports probes that would send more than MaxRequests. length is the length of the run, as far as it is
+// known.
+func (c *checker) checkRequests(length time.Duration) {
+	total := int64(0)
+	for i := range c.Traffic {
+		if every := ptr.Deref(c.Traffic[i].Every, DefaultProbeInterval); every >= time.Millisecond {
+			total += int64(length / every)
+		}
+	}
+	if total > MaxRequests {
+		c.wrong(&c.Traffic, "traffic: %d requests in %s, want at most %d: a longer every, or a shorter run", total,
+			Duration(length), MaxRequests)
+	}
+}
+
+// checkService checks a probe of a Service. One that no manifest defines may still be made by a step.
+func (c *checker) checkService(t *Traffic) {
+	c.checkFrom(t)
+	target, err := ParseServiceRef(t.Service)
+	if err != nil {
+		c.wrong(&t.Service, "service: %v", err)
+		return
+	}
+	names := []string{"kubernetes"}
+	for i, service := range append(slices.Clone(c.services), c.later...) {
+		namespace := service.Namespace
+		if namespace == "" {
+			namespace = metav1.NamespaceDefault
+		}
+		if namespace == target.Namespace && service.Name == target.Name {
+			if err := target.CheckReachable(service); err != nil && i < len(c.services) {
+				c.wrong(&t.Service, "service: %v", err)
+			}
+			return
+		}
+		if namespace == metav1.NamespaceDefault {
+			names = append(names, service.Name)
+		} else {
+			names = append(names, namespace+"/"+service.Name)
+		}
+	}
+	if target.String() == "kube-system/kube-dns" && (c.Spec.Addons || slices.ContainsFunc(c.Steps, installsAddons)) {
+		return
+	}
+	if at := c.Place(&t.Service); target.String() != "default/kubernetes" {
+		c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: at.Line, Column: at.Column,
+			Message: fmt.Sprintf("service: no manifest defines %q%s: requests fail until it is created", t.Service,
+				source.Suggest(t.Service, names))})
+	}
+}
+
+// installsAddons reports whether a step has kubeadm make the Service of the DNS.
+func installsAddons(s Step) bool { return strings.Contains(s.Run, "phase addon") }
+
+// checkFrom checks that requests can go through a kube-proxy where they come from. The administrator's machine has one
+// if it is asked for.
+func (c *checker) checkFrom(t *Traffic) {
+	if t.From == spec.Admin {
+		c.Spec.AdminProxy = true
+		return
+	}
+	var nodes []string
+	for _, m := range c.machines {
+		if c.isNode(m) {
+			nodes = append(nodes, m.Name)
+		}
+	}
+	switch {
+	case len(nodes) == 0:
+		c.wrong(&t.Service, "service: requests to Services need a machine with kube-proxy; add a worker")
+	case t.From != "" && c.hasMachine(t.From) && !slices.Contains(nodes, t.From):
+		c.wrong(&t.From, "from: %s has no kube-proxy, which Services need; these machines do: %s", t.From, shortList(nodes))
+	}
+}
+
+// ProbeMachine returns the machine that a probe runs on. chosen: requests to Services come from the first worker.
+func (s *Scenario) ProbeMachine(t *Traffic) string {
+	if t.From != "" {
+		return t.From
+	}
+	if t.Service == "" {
+		return spec.Admin
+	}
+	first := ""
+	for _, m := range s.Spec.Machines() {
+		if m.Role == spec.RoleWorker {
+			return m.Name
+		}
+		if first == "" && s.isNode(m) {
+			first = m.Name
+		}
+	}
+	return first
+}
+
+// Within returns how long a probe waits for an answer.
+func (t *Traffic) Within() time.Duration { return ptr.Deref(t.Timeout, trafficTimeout) }
+
+// ChecksPods reports whether a probe asks for a pod.
+func (t *Traffic) ChecksPods() bool { return t.API == "repair" || t.API == "schedule" }
+
+// LateAfter returns how long a probe may take that is not late. A pod needs its time.
+func (t *Traffic) LateAfter() time.Duration {
+	if t.ChecksPods() {
+		return ptr.Deref(t.Late, t.Within())
+	}
+	return ptr.Deref(t.Late, trafficLate)
+}

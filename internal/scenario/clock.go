@@ -1,0 +1,51 @@
+package scenario
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Clock writes a time since the start as minutes and seconds: 1:50, 6:50.5 where tenths tell something.
+func Clock(t time.Duration) string {
+	sign := ""
+	if t < 0 {
+		sign, t = "-", -t
+	}
+	tenths := int64((t + 50*time.Millisecond) / (100 * time.Millisecond))
+	text := fmt.Sprintf("%s%d:%02d", sign, tenths/600, tenths/10%60)
+	if tenths%10 != 0 {
+		text += fmt.Sprintf(".%d", tenths%10)
+	}
+	return text
+}
+
+// ReadClock reads a time since the start as reports write it, 7:12 or 1:06:50, or a duration.
+func ReadClock(text string) (time.Duration, bool) {
+	if !strings.Contains(text, ":") {
+		d, err := time.ParseDuration(text)
+		return d, err == nil && d >= 0
+	}
+	var t time.Duration
+	parts := strings.Split(text, ":")
+	for i, part := range parts {
+		d, err := time.ParseDuration(part + "s")
+		if err != nil || d < 0 || len(parts) > 3 || i > 0 && d >= time.Minute {
+			return 0, false
+		}
+		t = t*60 + d
+	}
+	return t, true
+}
+
+// Duration writes a duration without its zero parts: 1m, not 1m0s.
+func Duration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

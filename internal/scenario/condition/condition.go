@@ -1,0 +1,349 @@
+package condition
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cel.dev/cel-go/cel"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/interpreter"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/truth"
+)
+
+type activation = interpreter.Activation
+
+// Condition is a compiled expression.
+type Condition struct {
+	Text string
+	// Inputs are the inputs that the expression looks at; Clock that it looks at t.
+	Inputs []truth.Input
+	Clock  bool
+	// Moments are the times since the start at which the clock alone may change its value, as far as they are known.
+	Moments []time.Duration
+	// Workloads are the names that podsOf is asked for.
+	Workloads []Mention
+	// Always is set when nothing can change the value: it is Constant then.
+	Always, Constant bool
+
+	// Believes are the fields that only the API says, where nothing else is looked at: whoever may write there can set
+	// them.
+	Believes []string
+
+	restless bool     // it may at any other time, too
+	lists    []string // the lists of objects among the names
+	program  cel.Program
+	counted  func() cel.Program // the same for large clusters, nil if there is none; compiled when it is wanted
+	left     func() cel.Program // left side of a comparison, for details; compiled when one is wanted
+	seen     uint64             // sum of generations at the last evaluation, + 1
+	passed   int                // how many of the moments had come then
+	last     Value
+	spent    uint64 // what its evaluations have cost, as far as that is watched
+}
+
+// Value is what a condition was found to be.
+type Value struct {
+	Holds bool
+	Err   string // why it could not be evaluated; then it does not hold
+	// GivenUp is set when evaluating it takes so long that it is not tried again.
+	GivenUp bool
+}
+
+// Mention is a name in an expression, at a byte offset of its text.
+type Mention struct {
+	Offset int
+	Name   string
+}
+
+// Issue is something wrong with an expression, at a byte offset of its text.
+type Issue struct {
+	Offset  int
+	Message string
+}
+
+// Compile checks and compiles an expression.
+func (l *Language) Compile(text string) (*Condition, []Issue) {
+	ast, issues := l.compile(text)
+	if issues.Err() != nil {
+		return nil, l.translate(text, issues)
+	}
+	if issue := noCondition(ast); issue != nil {
+		return nil, issue
+	}
+	c := &Condition{Text: text}
+	var wrong []Issue
+	checked := ast.NativeRep()
+	celast.PostOrderVisit(celast.NavigateAST(checked), celast.NewExprVisitor(func(e celast.Expr) {
+		switch e.Kind() {
+		case celast.IdentKind:
+			if !isLocal(e.(celast.NavigableExpr)) {
+				c.uses(e.AsIdent())
+			}
+		case celast.CallKind:
+			for _, input := range functionInputs(e.AsCall().FunctionName()) {
+				c.look(input)
+			}
+			if call := e.AsCall(); call.FunctionName() == "podsOf" {
+				if name, ok := literal(call.Args()[1]); ok {
+					at := checked.SourceInfo().GetStartLocation(call.Args()[1].ID())
+					c.Workloads = append(c.Workloads, Mention{byteOffset(text, at.Line(), at.Column()), name})
+				}
+			}
+			name, message := l.unknownName(e.AsCall())
+			if message == "" {
+				name, message = impossibleState(e.AsCall())
+			}
+			if message != "" {
+				at := checked.SourceInfo().GetStartLocation(name.ID())
+				wrong = append(wrong, Issue{byteOffset(text, at.Line(), at.Column()), message})
+			}
+		}
+	}))
+	if wrong != nil {
+		return nil, wrong
+	}
+	slices.Sort(c.Inputs)
+	c.Believes = believes(checked.Expr(), c.Inputs)
+	if c.Clock {
+		moments, all := l.moments(checked)
+		c.Moments, c.restless = moments, !all
+	}
+	program, err := l.env.Program(ast, limits(checked)...)
+	if err != nil {
+		return nil, []Issue{{0, err.Error()}}
+	}
+	c.program = program
+	if len(c.Inputs) == 0 && !c.Clock { // nothing in the cluster decides it, so what is wrong with it shows now
+		out, _, err := program.Eval(cel.NoVars())
+		if err != nil {
+			return nil, []Issue{{0, worded(err)}}
+		}
+		c.Always, c.Constant = true, out == types.True
+	} else if value, known := foregone(checked.Expr()); known {
+		c.Always, c.Constant = true, value
+	}
+	c.counted = once(func() cel.Program { return l.counted(ast) })
+	c.left = once(func() cel.Program { return l.leftSide(checked) })
+	return c, nil
+}
+
+// noCondition finds an expression that is neither true nor false.
+func noCondition(ast *cel.Ast) []Issue {
+	out := ast.OutputType()
+	if out.IsExactType(cel.BoolType) || out.IsExactType(cel.DynType) {
+		return nil
+	}
+	return []Issue{{0, fmt.Sprintf("the expression is %s, want a condition: true or false", typeName(out.String()))}}
+}
+
+// once returns a function that compiles when it is first called.
+func once(compile func() cel.Program) func() cel.Program {
+	var program cel.Program
+	done := false
+	return func() cel.Program {
+		if !done {
+			program, done = compile(), true
+		}
+		return program
+	}
+}
+
+// isLocal reports whether a name is the variable of a macro around it, as t in taints.exists(t, t.key == "x").
+func isLocal(ident celast.NavigableExpr) bool {
+	inner := ident
+	for outer, ok := inner.Parent(); ok; outer, ok = inner.Parent() {
+		if outer.Kind() == celast.ComprehensionKind {
+			loop := outer.AsComprehension()
+			bound := []string{loop.IterVar(), loop.IterVar2(), loop.AccuVar()}
+			if inner.ID() != loop.IterRange().ID() && slices.Contains(bound, ident.AsIdent()) {
+				return true
+			}
+		}
+		inner = outer
+	}
+	return false
+}
+
+func (c *Condition) uses(name string) {
+	if name == "t" {
+		c.Clock = true
+	}
+	for _, v := range vocabulary {
+		if v.name == name {
+			c.look(v.input)
+			if v.isList() {
+				c.lists = append(c.lists, name)
+			}
+		}
+	}
+}
+
+func (c *Condition) look(input truth.Input) {
+	if !slices.Contains(c.Inputs, input) {
+		c.Inputs = append(c.Inputs, input)
+	}
+}
+
+// unknownName finds literals that name what the scenario does not have.
+func (l *Language) unknownName(call celast.CallExpr) (at celast.Expr, message string) {
+	args := call.Args()
+	check := func(i int, what string, known []string) (celast.Expr, string) {
+		if i >= len(args) {
+			return nil, ""
+		}
+		name, ok := literal(args[i])
+		if !ok || known == nil || slices.Contains(known, name) {
+			return nil, ""
+		}
+		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.Suggest(name, known), shorten(known))
+	}
+	switch call.FunctionName() {
+	case "leaders", "holder":
+		return check(1, "component with a lock", Components())
+	case "on":
+		if len(args) == 1 {
+			return check(0, "machine", l.names.Nodes)
+		}
+	case operators.Index:
+		of := args[0]
+		switch {
+		case of.Kind() == celast.IdentKind && of.AsIdent() == "nodes":
+			return check(1, "node", l.names.Nodes)
+		case of.Kind() == celast.IdentKind && of.AsIdent() == "machines":
+			return check(1, "machine", l.names.Machines)
+		case of.Kind() == celast.IdentKind && of.AsIdent() == "traffic":
+			return check(1, "traffic", l.names.Traffic)
+		case of.Kind() == celast.SelectKind && of.AsSelect().FieldName() == "ready" &&
+			of.AsSelect().Operand().Kind() == celast.IdentKind && of.AsSelect().Operand().AsIdent() == "api":
+			return check(1, "API server on", l.names.Servers)
+		}
+	}
+	return nil, ""
+}
+
+// literal returns the text that an expression is.
+func literal(e celast.Expr) (string, bool) {
+	if e.Kind() != celast.LiteralKind {
+		return "", false
+	}
+	text, ok := e.AsLiteral().(types.String)
+	return string(text), ok
+}
+
+func shorten(words []string) string {
+	if len(words) == 0 {
+		return "none"
+	}
+	if len(words) > 12 {
+		return strings.Join(words[:12], ", ") + ", ..."
+	}
+	return strings.Join(words, ", ")
+}
+
+// leftSide compiles the left operand of a comparison, nil if the expression is none.
+func (l *Language) leftSide(checked *celast.AST) cel.Program {
+	e := checked.Expr()
+	if e.Kind() != celast.CallKind || len(e.AsCall().Args()) != 2 {
+		return nil
+	}
+	if !slices.Contains(comparisons[:], e.AsCall().FunctionName()) {
+		return nil
+	}
+	return l.part(checked, e.AsCall().Args()[0])
+}
+
+// Evaluate returns what the condition is now; changed is false when nothing that it looks at has changed since it was
+// last asked, and the value is that of then.
+func (c *Condition) Evaluate(o *Observer) (value Value, changed bool) {
+	sum := uint64(1)
+	changes := o.World.Changes()
+	for _, input := range c.Inputs {
+		sum += changes.Of[input]
+	}
+	passed := 0
+	for passed < len(c.Moments) && c.Moments[passed] <= o.Now() {
+		passed++
+	}
+	if c.last.GivenUp || sum == c.seen && passed == c.passed && !c.restless {
+		return c.last, false
+	}
+	c.seen, c.passed = sum, passed
+	program := c.program
+	if o.isLong(c.lists) {
+		if counted := c.counted(); counted != nil {
+			program = counted
+		}
+	}
+	out, details, err := program.Eval(activation(o))
+	if details != nil && details.ActualCost() != nil {
+		c.spent += *details.ActualCost()
+	}
+	switch {
+	case tooMuch(err) || c.spent > maxSpent:
+		c.last = Value{Err: tooMuchText, GivenUp: true}
+	case err != nil:
+		c.last = Value{Err: err.Error()}
+	case out == types.True || out == types.False:
+		c.last = Value{Holds: out == types.True}
+	default:
+		c.last = Value{Err: fmt.Sprintf("the expression is %s, not true or false", write(out))}
+	}
+	return c.last, true
+}
+
+// Explain says in a few words why the condition is what it is: the value of the left side of a comparison, or the
+// error.
+func (c *Condition) Explain(o *Observer) string {
+	if c.last.Err != "" {
+		return c.last.Err
+	}
+	left := c.left()
+	if left == nil {
+		return ""
+	}
+	out, _, err := left.Eval(activation(o))
+	if err != nil {
+		return err.Error()
+	}
+	return write(out)
+}
+
+func typeName(name string) string {
+	switch {
+	case strings.HasPrefix(name, "list("):
+		return "a list"
+	case strings.HasPrefix(name, "map("):
+		return "a map"
+	case name == "int" || name == "uint" || name == "double":
+		return "a number"
+	case name == "string" || name == "wrapper(string)":
+		return "text"
+	case name == "bool":
+		return "true or false"
+	}
+	return "of type " + name
+}
+
+// byteOffset translates CEL's line (from 1) and column (runes, from 0).
+func byteOffset(text string, line, column int) int {
+	offset := 0
+	for ; line > 1; line-- {
+		i := strings.IndexByte(text[offset:], '\n')
+		if i < 0 {
+			return offset
+		}
+		offset += i + 1
+	}
+	for i := range text[offset:] {
+		if column == 0 {
+			return offset + i
+		}
+		column--
+	}
+	return len(text)
+}

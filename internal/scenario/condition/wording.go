@@ -1,0 +1,254 @@
+package condition
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"cel.dev/cel-go/cel"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// plainTypes are the names of types as people say them.
+var plainTypes = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
+	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
+	"ksim.TrafficView", "traffic", " (in container '')", "",
+	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
+	"invalid duration argument", `not a duration, want one as "90s", "1m30s", "500ms"`,
+	"invalid timestamp argument", `not a time, want one as "2026-01-31T12:00:00Z"`,
+	"invalid matches argument", "not a regular expression of RE2")
+
+// translate makes Issues of CEL's. After a mistake of syntax the parser stumbles on, so only the first one is told.
+func (l *Language) translate(text string, issues *cel.Issues) []Issue {
+	var list []Issue
+	for _, e := range issues.Errors() {
+		message, syntax := strings.CutPrefix(e.Message, "Syntax error: ")
+		at := byteOffset(text, e.Location.Line(), e.Location.Column())
+		if syntax {
+			return append(list, Issue{at, wordedSyntax(message)})
+		}
+		message = plainTypes.Replace(message)
+		if better := wordedTypes(text[:at], text[at:], message); better != "" {
+			message = better
+		} else if !strings.Contains(message, "did you mean") {
+			message += l.suggestion(text[:at], message)
+		}
+		list = append(list, Issue{at, message})
+	}
+	return list
+}
+
+// otherLanguages is how other languages write what CEL writes differently.
+var otherLanguages = []struct{ written, say string }{
+	{"'='", "= compares nothing; equal is written ==, unequal !="},
+	{"'= '", "= compares nothing; equal is written ==, unequal !="},
+	{"'and'", "and is written &&"},
+	{"'or'", "or is written ||"},
+	{"'& '", "and is written &&"},
+	{"'| '", "or is written ||"},
+	{"'“'", `these are a word processor's quotation marks; write "`},
+	{"'”'", `these are a word processor's quotation marks; write "`},
+	{"'‘'", "these are a word processor's quotation marks; write '"},
+	{"'’'", "these are a word processor's quotation marks; write '"},
+}
+
+// wordedSyntax says what is wrong where the parser stopped.
+func wordedSyntax(message string) string {
+	for _, other := range otherLanguages {
+		if strings.Contains(message, other.written) {
+			return other.say
+		}
+	}
+	if found, ok := between(message, "mismatched input ", " expecting <EOF>"); ok {
+		return found + " does not belong here; conditions are joined with && and ||"
+	}
+	return message
+}
+
+var (
+	noOverload = regexp.MustCompile(`^found no matching overload for '([^']+)' applied to '(?:\((.*), (.*)\)|.*)'$`)
+	indexed    = regexp.MustCompile(`([a-z]+)$`)
+	index      = regexp.MustCompile(`^\["([^"]*)"\]|^\['([^']*)'\]`)
+)
+
+// wordedTypes says what is possible where types do not fit, and "" where CEL's own message says enough.
+func wordedTypes(before, after, message string) string {
+	if strings.HasSuffix(message, "does not support field selection") && strings.Contains(message, "'list(") {
+		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) look at each x of it"
+	}
+	m := noOverload.FindStringSubmatch(message)
+	if m == nil || m[2] == "" {
+		return ""
+	}
+	switch function, left, right := m[1], m[2], m[3]; {
+	case function == operators.Index && strings.HasPrefix(left, "list(") && right == "string":
+		list, name := "list", "web"
+		if found := indexed.FindString(before); found != "" {
+			list = found
+		}
+		if found := index.FindStringSubmatch(after); found != nil {
+			name = found[1] + found[2]
+		}
+		if list == "pods" {
+			return fmt.Sprintf("pods is a list, not a map by name; podsOf(%q) has the pods of a Deployment", name)
+		}
+		return fmt.Sprintf("%s is a list, not a map by name; write %[1]s.exists(x, x.metadata.name == %q && ...)",
+			list, name)
+	case strings.HasPrefix(function, "_") && strings.ContainsAny(function, "=<>"):
+		hint := ""
+		if strings.HasPrefix(left, "list(") {
+			hint = "; .size() counts a list"
+		} else if left == "string" && right == "bool" && strings.HasSuffix(strings.TrimSpace(before), ".ready") {
+			hint = `; a node's ready is "True", "False" or "Unknown", with quotation marks`
+		}
+		return fmt.Sprintf("%s is compared with %s%s", typeName(left), typeName(right), hint)
+	}
+	return ""
+}
+
+// functions are what conditions may call, besides the general ones of CEL.
+var functions = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
+
+var general = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
+	"startsWith", "contains", "matches"}
+
+// suggestion names the nearest name or field for what is not known.
+func (l *Language) suggestion(before, message string) string {
+	if name, ok := between(message, "undefined field '", "'"); ok {
+		if of := l.registry.missed[name]; of != nil {
+			return source.Suggest(name, of.names) + "; there are: " + strings.Join(of.names, ", ")
+		}
+	}
+	name, ok := between(message, "undeclared reference to '", "'")
+	if !ok {
+		return ""
+	}
+	if slices.Contains([]string{"len", "length", "count"}, name) {
+		return "; .size() counts"
+	}
+	if hint := source.Suggest(name, l.words); hint != "" {
+		return hint
+	}
+	if hint := source.Suggest(name, libraryNames); hint != "" {
+		return hint
+	}
+	if strings.HasSuffix(before, "."+name) || strings.HasSuffix(before, ".") {
+		return "; of a list there are: size(), exists(x, ...), all(x, ...), filter(x, ...), and of pods on(node), " +
+			"ready(), running(), pending(), terminating()"
+	}
+	return l.hint
+}
+
+func between(s, before, after string) (string, bool) {
+	_, rest, ok := strings.Cut(s, before)
+	if !ok {
+		return "", false
+	}
+	inner, _, ok := strings.Cut(rest, after)
+	return inner, ok
+}
+
+// states are the values of fields that hold one of a few words. A comparison with another word is never true.
+var states = map[string][]string{
+	"ready": {"True", "False", "Unknown"},
+	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",
+		"Released", "Lost"},
+}
+
+// impossibleState finds a comparison of such a field with a word that it never is.
+func impossibleState(call celast.CallExpr) (at celast.Expr, message string) {
+	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
+		return nil, ""
+	}
+	for i, side := range call.Args() {
+		word, ok := literal(call.Args()[1-i])
+		if !ok || side.Kind() != celast.SelectKind {
+			continue
+		}
+		field := side.AsSelect().FieldName()
+		if known := states[field]; known != nil && !slices.Contains(known, word) {
+			return call.Args()[1-i], fmt.Sprintf("%s is never %q%s; it is one of: %s", field, word,
+				source.Suggest(word, known), strings.Join(known, ", "))
+		}
+	}
+	return nil, ""
+}
+
+// Saw says in words what there is in place of what a condition wants; "" where its value says it best.
+func (o *Observer) Saw(c *Condition) string {
+	var parts []string
+	for _, m := range c.Workloads {
+		if saw := o.sawPods(m.Name); !slices.Contains(parts, saw) { // a condition may name it twice
+			parts = append(parts, saw)
+		}
+	}
+	if slices.Contains(c.Inputs, truth.Traffic) {
+		parts = append(parts, o.sawTraffic(c.Text)...)
+	}
+	if slices.Contains(c.Inputs, truth.Nodes) && strings.Contains(c.Text, ".ready") {
+		for _, node := range o.World.Objects(api.Nodes) {
+			switch nodeReady(reflect.ValueOf(node).Elem()) {
+			case string(corev1.ConditionFalse):
+				parts = append(parts, "node "+node.GetName()+" is not Ready")
+			case string(corev1.ConditionUnknown):
+				parts = append(parts, "node "+node.GetName()+" is not Ready: its kubelet sends no heartbeats")
+			}
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// sawPods says how many pods a workload has, and what the others than the ready ones are.
+func (o *Observer) sawPods(workload string) string {
+	all, ready := 0, 0
+	others := map[string]int{}
+	owned := o.ownedBy(workload)
+	for _, object := range o.World.Objects(api.Pods) {
+		if ok, _ := owned.holds(object); !ok {
+			continue
+		}
+		pod := object.(*corev1.Pod)
+		if all++; podReady(pod) {
+			ready++
+		} else {
+			others[string(pod.Status.Phase)]++
+		}
+	}
+	if all == 0 {
+		return workload + " has no pods"
+	}
+	text := fmt.Sprintf("%d of %d pods of %s are ready", ready, all, workload)
+	for _, phase := range slices.Sorted(maps.Keys(others)) {
+		text += fmt.Sprintf(", %d %s", others[phase], phase)
+	}
+	return text
+}
+
+// sawTraffic says why requests of the probes that a condition names have failed.
+func (o *Observer) sawTraffic(text string) []string {
+	var parts []string
+	views := o.Traffic()
+	for _, name := range slices.Sorted(maps.Keys(views)) {
+		v := views[name]
+		if v.Why == "" || !strings.Contains(text, `"`+name+`"`) && !strings.Contains(text, "'"+name+"'") {
+			continue
+		}
+		why := strings.Replace(v.Why, " (no endpoints)", ": the Service has no endpoints", 1)
+		if v.Up {
+			longest := v.LongestOutage.Round(time.Second / 10)
+			why = fmt.Sprintf("%d requests failed, for up to %s at a time: %s", v.Failed, longest, why)
+		}
+		parts = append(parts, why)
+	}
+	return parts
+}

@@ -1,0 +1,343 @@
+package scenario
+
+import (
+	"time"
+
+	"fmt"
+	"strings"
+
+	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/gateway"
+)
+
+// Scenario is a scenario file, checked and with all parameters put in.
+type Scenario struct {
+	Format    int            `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
+	Name      string         `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
+	Title     string         `yaml:"title" doc:"one line that says what happens"`
+	SavedBy   string         `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
+	Level     string         `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
+	Claims    []string       `yaml:"claims" doc:"numbers of the claims that it demonstrates, as C01"`
+	Lesson    string         `yaml:"lesson" doc:"Markdown, shown at the end"`
+	Seed      *uint64        `yaml:"seed" doc:"random seed; default 1"`
+	Duration  *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
+	Params    Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
+	Vary      Vary           `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
+	Try       []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
+	Cluster   Cluster        `yaml:"cluster" doc:"the cluster to build"`
+	Manifests []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
+	Files     Files          `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
+	Traffic   []Traffic      `yaml:"traffic" doc:"black-box probes"`
+	Steps     []Step         `yaml:"steps" doc:"commands, and when they run"`
+	Clients   string         `yaml:"clients" doc:"of a saved session: what real clients did, as JSON lines or a path"`
+	Notes     []Note         `yaml:"notes" doc:"remarks of the author, shown in the story at their time"`
+	Expect    []Expectation  `yaml:"expect" doc:"what must hold"`
+	Questions []Question     `yaml:"questions" doc:"for ksim learn"`
+	Task      string         `yaml:"task" doc:"for ksim drill: what the learner is told"`
+	Hints     []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
+	TimeLimit *time.Duration `yaml:"timeLimit" doc:"for ksim drill: virtual time to solve it in; default 1h"`
+	Pass      *Share         `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
+	Grade     []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; judged from done to the end"`
+	Harm      []Grade        `yaml:"harm" doc:"the same, judged from the prompt to done: what costs points"`
+	Then      []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
+	Solutions []Solution     `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
+	Wrong     []Solution     `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
+
+	// Spec is the cluster with all defaults filled in; Bundle the texts of Manifests, those of files read.
+	Spec   *spec.Cluster
+	Bundle []Manifest
+	// Warnings are about what is accepted and has no effect: flags that are not modelled.
+	Warnings []source.Problem
+	// Remarks are sentences that say what else a changed setting has changed.
+	Remarks []string
+	// Dump is the cluster that this one is a copy of; nil: a new cluster.
+	Dump *dump.Dump
+	// Messages are the lines of Clients.
+	Messages []*gateway.Message
+	// Text is the file as it was read.
+	Text string
+
+	OpenEnded bool          // more may be typed: the end is not known
+	PromptAt  time.Duration // from when on somebody types, and no step begins any more; 0: not so
+	beside    []string      // files that were read beside it
+	origin    Source
+	set       []Param // that replaced those of the file
+	seed      *uint64 // that picked what varies; nil: the scenario's own
+}
+
+// Manifest is one text of Kubernetes YAML.
+type Manifest struct {
+	Name string // manifest-1.yaml, or the path that the scenario names
+	Text string
+}
+
+// Params are the parameters in the order of the file.
+type Params []Param
+
+// Param is a parameter and its value.
+type Param struct{ Name, Value string }
+
+// Cluster is the section cluster as it is written; Scenario.Spec has the defaults.
+type Cluster struct {
+	Kubernetes    Scalar        `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or as v1.28.4; default v1.36"`
+	Dump          []string      `yaml:"dump" doc:"a copy of a cluster: files with what kubectl get ... -A -o yaml printed"`
+	From          string        `yaml:"from" doc:"a copy of a cluster: the file that etcdctl snapshot save wrote"`
+	Install       string        `yaml:"install" oneof:"kubeadm|systemd" doc:"what runs the control plane"`
+	Topology      TopologyKind  `yaml:"topology" doc:"where etcd runs, or a name that ksim topology list has"`
+	ControlPlanes Machines      `yaml:"controlPlanes" doc:"a number, or a list of {name, zone}"`
+	Etcd          Machines      `yaml:"etcd" doc:"the machines of etcd, a number or a list of {name, zone}; external only"`
+	Workers       Workers       `yaml:"workers" doc:"a number, or a list"`
+	Zones         []string      `yaml:"zones" doc:"machines are assigned to zones in turn"`
+	Addons        bool          `yaml:"addons" doc:"CoreDNS and kube-proxy run as kubeadm installs them; default false"`
+	LoadBalancer  *LoadBalancer `yaml:"loadBalancer" doc:"default: haproxy on lb-1 if controlPlanes > 1"`
+	Network       Network       `yaml:"network" doc:"the network between all machines"`
+	Disk          Disk          `yaml:"disk" doc:"the disks of all machines"`
+	Load          Load          `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
+	Clock         Instant       `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
+	Age           time.Duration `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
+	StartLimit    *int          `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
+	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
+}
+
+// Instant is a date with its time.
+type Instant struct{ time.Time }
+
+// Machines is a number of machines, or the machines.
+type Machines struct {
+	Given bool
+	Count int
+	List  []Place
+}
+
+// Place is a machine and where it stands.
+type Place struct {
+	Name string `yaml:"name" must:"be there" doc:"name of the machine"`
+	Zone string `yaml:"zone" doc:"its zone; default: in turn"`
+}
+
+// Workers is a number of workers, or the workers.
+type Workers struct {
+	Given bool
+	Count int
+	List  []Worker
+}
+
+// Worker is one worker machine.
+type Worker struct {
+	Name   string            `yaml:"name" must:"be there" doc:"name of the machine"`
+	Zone   string            `yaml:"zone" doc:"its zone; default: in turn"`
+	CPU    Quantity          `yaml:"cpu" doc:"capacity, as 4 or 3500m"`
+	Memory Quantity          `yaml:"memory" doc:"capacity, as 8Gi"`
+	Pods   *int              `yaml:"pods" doc:"how many pods fit"`
+	Labels map[string]Scalar `yaml:"labels" doc:"labels of the Node"`
+	Taints []Taint           `yaml:"taints" doc:"taints of the Node: key=value:Effect, or {key, value, effect}"`
+}
+
+// Quantity is a Kubernetes quantity: text or a number.
+type Quantity string
+
+// Scalar is text, a number or a boolean, read as text.
+type Scalar string
+
+// Taint is a taint of a Node.
+type Taint struct{ Key, Value, Effect string }
+
+// LoadBalancer is true, false or settings.
+type LoadBalancer struct {
+	Off         bool
+	Kind        string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
+	On          string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
+	Script      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
+	Lease       *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	Balance     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
+	Check       string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
+	Inter       *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
+	Fall        *int           `yaml:"fall" doc:"failed checks until a server is DOWN; default by kind, for haproxy 3"`
+	Rise        *int           `yaml:"rise" doc:"good checks until it is UP; default by kind, for haproxy 2"`
+	Timeout     *time.Duration `yaml:"timeout" doc:"idle time of a connection; default by kind, for haproxy 1h"`
+	Count       *int           `yaml:"count" doc:"2: lb-1 and lb-2 share the address lb by VRRP; default 1"`
+	Nopreempt   *bool          `yaml:"nopreempt" doc:"the address stays where it is when the first machine returns"`
+	AdvertInt   *time.Duration `yaml:"advertInt" doc:"keepalived: time between VRRP advertisements; default 1s"`
+	Priority    *int           `yaml:"priority" doc:"keepalived: of the first machine; default 100, with a script 101"`
+	Zones       []string       `yaml:"zones" doc:"their zones, in turn; default: none"`
+	Proxy       string         `yaml:"proxy" oneof:"nginx|haproxy|k3s" doc:"per-node: the program; default nginx"`
+	FailTimeout *time.Duration `yaml:"failTimeout" doc:"nginx: how long it skips a failed server; default 10s"`
+	TTL         *time.Duration `yaml:"ttl" doc:"dns: how long an answer is cached; default 5m"`
+	Hairpin     string         `yaml:"hairpin" oneof:"works|fails|itself" doc:"clouds: when a target calls its balancer"`
+}
+
+// CheckScript is keepalived's vrrp_script.
+type CheckScript struct {
+	Interval *time.Duration `yaml:"interval" doc:"time between runs; default 3s"`
+	Fall     *int           `yaml:"fall" doc:"failed runs until the script counts as failed; default 10"`
+	Rise     *int           `yaml:"rise" doc:"good runs until it counts as good again; default 2"`
+	Weight   *int           `yaml:"weight" doc:"change of the priority; default -2; 0: the machine gives up the address"`
+}
+
+// Lease has the times of kube-vip's leader election.
+type Lease struct {
+	Duration      *time.Duration `yaml:"duration" doc:"how long the others wait for a renewal; default 15s"`
+	RenewDeadline *time.Duration `yaml:"renewDeadline" doc:"how long the holder tries to renew; default 10s"`
+	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between tries; default 2s"`
+}
+
+// Network is the network between all machines.
+type Network struct {
+	Latency      Delay          `yaml:"latency" doc:"one way, a time or {p50, p99}; default 500us"`
+	Jitter       *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
+	BetweenZones Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
+	P99          *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
+	Loss         Share          `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
+}
+
+// Share is a part of a whole, as 0.01 or 1%, in millionths.
+type Share int64
+
+// Disk is the disk of every machine.
+type Disk struct {
+	Fsync Delay          `yaml:"fsync" doc:"time of an fsync, or {p50, p99}; default 1ms"`
+	P99   *time.Duration `yaml:"p99" doc:"a long tail: one fsync in a hundred takes longer than this"`
+}
+
+// Delay is a time that may have a long tail.
+type Delay struct {
+	P50 *time.Duration `yaml:"p50" doc:"the median"`
+	P99 *time.Duration `yaml:"p99" doc:"one in a hundred takes longer than this; default: no tail"`
+}
+
+// Load is what etcd has to write besides what the simulated machines ask of it.
+type Load struct {
+	Nodes  *int `yaml:"nodes" doc:"etcd carries the heartbeats of that many nodes, the simulated ones included"`
+	Writes *int `yaml:"writes" doc:"further writes a second"`
+}
+
+// Flags are the flags of each component, in the order of the file.
+type Flags map[string][]spec.Flag
+
+// Files are the files of each machine by name.
+type Files map[string]map[string]FileText
+
+// FileText is a file's text, or where it comes from.
+type FileText struct {
+	From string // path beside the scenario
+	Text string
+}
+
+// Traffic is a black-box probe.
+type Traffic struct {
+	Name    string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
+	Service string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
+	API     string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
+	Every   *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
+	Timeout *time.Duration `yaml:"timeout" doc:"a probe fails after this; default 10s, for heartbeat 15s"`
+	Late    *time.Duration `yaml:"late" doc:"a probe that took longer counts as late, too; default 1s"`
+	Begins  time.Duration  `yaml:"begins" doc:"when the first probe is sent; default: at the start"`
+	From    string         `yaml:"from" doc:"the machine it runs on; default admin; for service a node, the first worker"`
+}
+
+// Step is something that is typed into the cluster.
+type Step struct {
+	Name       string         `yaml:"name" doc:"what it is for; default: its command"`
+	At         *time.Duration `yaml:"at" doc:"when, since the start"`
+	After      *time.Duration `yaml:"after" doc:"when, since the previous step ended"`
+	When       Condition      `yaml:"when" doc:"as soon as this condition holds"`
+	Timeout    *time.Duration `yaml:"timeout" doc:"how long when waits at most; default 10m"`
+	Run        string         `yaml:"run" must:"be there" doc:"commands, one or several lines"`
+	On         string         `yaml:"on" doc:"the machine where it runs; default admin, or the machine of an open ssh"`
+	Exit       Exit           `yaml:"exit" doc:"expected exit status, or any; default 0"`
+	Output     string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
+	Background bool           `yaml:"background" doc:"true: do not wait for it"`
+	Interrupt  *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
+
+	Input string // what it has read from the keyboard
+	Line  int    // in the scenario's file; 0 for a step that was typed
+}
+
+// Note is a remark on what happens at a time. It changes nothing in the cluster.
+type Note struct {
+	At   time.Duration `yaml:"at" must:"be there" doc:"when, since the start"`
+	Text string        `yaml:"text" must:"be there" doc:"what there is to say, in one line"`
+}
+
+// Exit is a wanted exit status.
+type Exit struct {
+	Any    bool
+	Status int
+}
+
+// Condition is a CEL expression over the cluster's true state.
+type Condition string
+
+// Claim is what a choice of a question says about the cluster; "" if no state of the cluster can tell.
+type Claim struct{ Condition }
+
+// Window is a span of time since the start.
+type Window struct{ From, To time.Duration }
+
+// Expectation is something that must hold: exactly one of the five verbs.
+type Expectation struct {
+	Name       string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
+	Eventually Condition      `yaml:"eventually" doc:"must become true: inside between for the first time"`
+	Always     Condition      `yaml:"always" doc:"must hold all the time, or all through between"`
+	Never      Condition      `yaml:"never" doc:"must not hold at any time, or not inside between"`
+	Finally    Condition      `yaml:"finally" doc:"must hold at the end"`
+	That       Condition      `yaml:"that" doc:"must hold at the time at"`
+	At         *time.Duration `yaml:"at" doc:"for that: when"`
+	Between    *Window        `yaml:"between" doc:"for eventually, always, never: [from, to]"`
+	Again      bool           `yaml:"again" doc:"for eventually: it has held, becomes false, then true inside between"`
+	Steady     bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
+}
+
+// Grade is an expectation of a drill that is worth points, or decides it.
+type Grade struct {
+	Points *int `yaml:"points" doc:"what it is worth"`
+	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill is failed with 0 points"`
+	Expectation
+}
+
+// Solution is a typed session that ksim check plays in a drill.
+type Solution struct {
+	Name  string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
+	Run   string `yaml:"run" must:"be there" doc:"what is typed"`
+	Fails string `yaml:"fails" doc:"for wrong: the entry of grade or harm that does not hold then"`
+}
+
+// Hint helps the learner of a drill.
+type Hint struct {
+	When Condition `yaml:"when" doc:"it is given only if this holds"`
+	Say  string    `yaml:"say" must:"be there" doc:"the hint"`
+}
+
+// Question is asked by ksim learn before something is shown.
+type Question struct {
+	Before  string   `yaml:"before" must:"be there" doc:"name of the step"`
+	Ask     string   `yaml:"ask" must:"be there" doc:"the question"`
+	Choices []Scalar `yaml:"choices" doc:"the answers to choose from"`
+	Answer  *int     `yaml:"answer" doc:"the right choice, from 1"`
+	Shown   string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
+	// At and Holds are for ksim check: the right choice holds at that moment, and no other does.
+	At    *time.Duration `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
+	Holds []Claim        `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
+	// Times is for questions about when something happens: the right choice is the nearest to the time of Shown.
+	Times []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
+	// Prints is for questions about what a command says.
+	Prints []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`
+	// Measured questions have no choices: the answer is a duration.
+	Measured string         `yaml:"measured" doc:"the eventually whose time, counted from the step's start, is the answer"`
+	Within   *time.Duration `yaml:"within" doc:"for measured: the tolerance of the answer"`
+	Because  string         `yaml:"because" doc:"why"`
+}
+
+// Script returns the step's command as a script that brings its own input.
+func (s *Step) Script() string {
+	if s.Input == "" {
+		return s.Run
+	}
+	end := "typed"
+	for strings.Contains("\n"+s.Input, "\n"+end+"\n") {
+		end += "_"
+	}
+	return fmt.Sprintf("{ %s\n} <<'%s'\n%s%s\n", strings.TrimSpace(s.Run), end, s.Input, end)
+}

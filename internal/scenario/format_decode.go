@@ -1,0 +1,321 @@
+package scenario
+
+import (
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+// Schema returns the JSON Schema of the scenario format, for editors.
+func Schema() map[string]any {
+	schema := source.Schema(reflect.TypeFor[Scenario]())
+	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
+	schema["title"] = "ksim scenario"
+	return schema
+}
+
+func scalarSchema() map[string]any {
+	return map[string]any{"type": []string{"string", "number", "boolean"}}
+}
+
+// DecodeNode reads a number or a list.
+func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.List {
+		d.Decode(n, &m.List)
+		m.Given, m.Count = true, len(m.List)
+		return
+	}
+	m.Count, m.Given = readCount(d, n, maxMembers, "{name, zone}")
+}
+
+// Schema returns the JSON Schema.
+func (m *Machines) Schema() map[string]any {
+	return countOrList(maxMembers, reflect.TypeFor[[]Place]())
+}
+
+// DecodeNode reads a number or a list.
+func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.List {
+		w.Given = true
+		d.Decode(n, &w.List)
+		return
+	}
+	w.Count, w.Given = readCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
+}
+
+// Schema returns the JSON Schema.
+func (w *Workers) Schema() map[string]any {
+	return countOrList(maxWorkers, reflect.TypeFor[[]Worker]())
+}
+
+// readCount reads how many machines there are; what is wrong is told in terms of the list that may stand there, too.
+func readCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
+	count, err := strconv.Atoi(n.Text)
+	if n.Kind != source.Scalar || err != nil {
+		d.Problems.At(n, "%s: %s, want a number, or a list of %s", d.Key(), n.Describe(), item)
+		return 0, false
+	}
+	if count < 0 || count > most {
+		d.Problems.At(n, "%s: %d, want 0 to %d", d.Key(), count, most)
+		return 0, false
+	}
+	return count, true
+}
+
+func countOrList(most int, list reflect.Type) map[string]any {
+	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": most}, source.Schema(list))
+}
+
+// DecodeNode reads a quantity.
+func (q *Quantity) DecodeNode(d *source.Decoder, n *source.Node) {
+	text, ok := d.AnyScalar(n, "quantity")
+	if !ok {
+		return
+	}
+	if parsed, err := resource.ParseQuantity(text); err != nil || parsed.Sign() <= 0 {
+		d.Problems.At(n, "%s is not a quantity above 0, as 4, 500m, 8Gi", n.Describe())
+		return
+	}
+	*q = Quantity(text)
+}
+
+// Schema returns the JSON Schema.
+func (q *Quantity) Schema() map[string]any {
+	return map[string]any{"type": []string{"string", "number"}}
+}
+
+// DecodeNode reads a date and time.
+func (i *Instant) DecodeNode(d *source.Decoder, n *source.Node) {
+	const earliest, latest = 2000, 2200 // chosen: certificates and Unix times stay in range
+	var err error
+	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.Scalar || err != nil || i.Year() < earliest ||
+		i.Year() >= latest {
+		d.Problems.At(n, "%s: %s, want a date and time from %d to %d, as 2026-03-14T09:02:00Z", d.Key(), n.Describe(),
+			earliest, latest)
+	}
+}
+
+// Schema returns the JSON Schema.
+func (i *Instant) Schema() map[string]any {
+	return source.OrParameter(map[string]any{"type": "string", "format": "date-time"})
+}
+
+// DecodeNode reads any scalar as text.
+func (s *Scalar) DecodeNode(d *source.Decoder, n *source.Node) {
+	text, _ := d.AnyScalar(n, "value")
+	*s = Scalar(text)
+}
+
+// Schema returns the JSON Schema.
+func (s *Scalar) Schema() map[string]any { return scalarSchema() }
+
+// DecodeNode reads a condition, or ~ for none.
+func (c *Claim) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind != source.Null {
+		d.Decode(n, &c.Condition)
+	}
+}
+
+// Schema returns the JSON Schema.
+func (c *Claim) Schema() map[string]any { return map[string]any{"type": []string{"string", "null"}} }
+
+var taintForm = regexp.MustCompile(`^([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)$`)
+
+// DecodeNode reads key=value:Effect or a map.
+func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
+	const wanted = "want key=value:Effect or {key, value, effect}; effects: NoSchedule, PreferNoSchedule, NoExecute"
+	text := n.Text
+	if n.Kind == source.Map && len(n.Pairs) == 1 {
+		// Among braces the parser takes key=value:Effect for a map; YAML 1.2 wants a space for that (7.3.3).
+		text = n.Pairs[0].Key.Text + ":" + n.Pairs[0].Value.Text
+	} else if n.Kind == source.Map {
+		parts := map[string]string{}
+		for _, pair := range n.Pairs {
+			switch pair.Key.Text {
+			case "key", "value", "effect":
+				parts[pair.Key.Text] = pair.Value.Text
+			default:
+				d.Problems.At(pair.Key, "unknown key %q; %s", pair.Key.Text, wanted)
+				return
+			}
+		}
+		text = parts["key"] + "=" + parts["value"] + ":" + parts["effect"]
+	}
+	m := taintForm.FindStringSubmatch(text)
+	if m == nil {
+		d.Problems.At(n, "taints: %s, %s", n.Describe(), wanted)
+		return
+	}
+	t.Key, t.Value, t.Effect = m[1], m[2], m[3]
+}
+
+// Schema returns the JSON Schema.
+func (t *Taint) Schema() map[string]any {
+	return map[string]any{"type": []string{"string", "object"}, "description": "key=value:Effect or {key, value, effect}"}
+}
+
+// loadBalancerFields is LoadBalancer as a plain struct.
+type loadBalancerFields LoadBalancer
+
+// DecodeNode reads true, false or settings.
+func (b *LoadBalancer) DecodeNode(d *source.Decoder, n *source.Node) {
+	switch {
+	case n.Kind == source.Scalar && (n.Text == "true" || n.Text == "false"):
+		b.Off = n.Text == "false"
+	case n.Kind == source.Map:
+		d.Decode(n, (*loadBalancerFields)(b))
+	default:
+		d.Problems.At(n, "loadBalancer: %s, want true, false or settings, as {kind: haproxy, count: 2}", n.Describe())
+	}
+}
+
+// Schema returns the JSON Schema.
+func (b *LoadBalancer) Schema() map[string]any {
+	return source.OrParameter(map[string]any{"type": "boolean"}, source.Schema(reflect.TypeFor[loadBalancerFields]()))
+}
+
+// DecodeNode reads 0.01 or 1%.
+func (s *Share) DecodeNode(d *source.Decoder, n *source.Node) {
+	millionths, err := shell.ParseShare(n.Text)
+	if n.Kind != source.Scalar || err != nil {
+		d.Problems.At(n, "%s: %s, want a share as 0.01 or 1%%", d.Key(), n.Describe())
+		return
+	}
+	*s = Share(millionths)
+}
+
+// Schema returns the JSON Schema.
+func (s *Share) Schema() map[string]any { return map[string]any{"type": []string{"string", "number"}} }
+
+// DecodeNode reads {component: {flag: value}}.
+func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Null || !d.Want(n, source.Map, "flags", "a map of components, each with a map of flags") {
+		return
+	}
+	*f = Flags{}
+	for _, pair := range n.Pairs {
+		if pair.Value.Kind == source.Null {
+			continue
+		}
+		if !d.Want(pair.Value, source.Map, pair.Key.Text, "a map of flags, without dashes") {
+			continue
+		}
+		for _, flag := range pair.Value.Pairs {
+			if value, ok := d.AnyScalar(flag.Value, flag.Key.Text); ok {
+				(*f)[pair.Key.Text] = append((*f)[pair.Key.Text], spec.Flag{Name: flag.Key.Text, Value: value})
+			}
+		}
+	}
+}
+
+// Schema returns the JSON Schema.
+func (f *Flags) Schema() map[string]any {
+	components := map[string]any{}
+	for _, c := range Components() {
+		components[c] = map[string]any{"type": "object", "additionalProperties": scalarSchema()}
+	}
+	return map[string]any{"type": "object", "properties": components, "additionalProperties": false}
+}
+
+// DecodeNode reads text, or {when, say}.
+func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Map {
+		d.Decode(n, (*hintFields)(h))
+	} else if d.Want(n, source.Scalar, "hints", "text, or {when, say}") {
+		h.Say = n.Text
+	}
+}
+
+// hintFields is Hint as a plain struct.
+type hintFields Hint
+
+// Schema returns the JSON Schema.
+func (h *Hint) Schema() map[string]any {
+	return map[string]any{"anyOf": []any{map[string]any{"type": "string"}, source.Schema(reflect.TypeFor[hintFields]())}}
+}
+
+// DecodeNode reads text, or {from: path}.
+func (f *FileText) DecodeNode(d *source.Decoder, n *source.Node) {
+	switch {
+	case n.Text != "": // also of a parameter that looks like a list
+		f.Text = n.Text
+	case n.Kind == source.Map:
+		for _, pair := range n.Pairs {
+			if pair.Key.Text != "from" || pair.Value.Kind != source.Scalar {
+				d.Problems.At(pair.Key, "unknown key %q; allowed: from, with a path beside the scenario", pair.Key.Text)
+				return
+			}
+			f.From = pair.Value.Text
+		}
+	case n.Kind == source.List:
+		d.Problems.At(n, "files: a list, want text or {from: path}")
+	}
+}
+
+// Schema returns the JSON Schema.
+func (f *FileText) Schema() map[string]any {
+	from := map[string]any{"type": "object", "properties": map[string]any{"from": map[string]any{"type": "string"}},
+		"required": []string{"from"}, "additionalProperties": false}
+	return map[string]any{"oneOf": []any{map[string]any{"type": "string"}, from}}
+}
+
+// DecodeNode reads an exit status or any.
+func (e *Exit) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Scalar && n.Text == "any" {
+		e.Any = true
+		return
+	}
+	status, err := strconv.Atoi(n.Text)
+	if n.Kind != source.Scalar || err != nil || status < 0 || status > 255 {
+		d.Problems.At(n, "exit: %s, want an exit status from 0 to 255, or any", n.Describe())
+		return
+	}
+	e.Status = status
+}
+
+// Schema returns the JSON Schema.
+func (e *Exit) Schema() map[string]any {
+	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": 255},
+		map[string]any{"const": "any"})
+}
+
+// DecodeNode reads the text of an expression; true and false are expressions too.
+func (c *Condition) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind != source.Scalar || strings.TrimSpace(n.Text) == "" {
+		d.Problems.At(n, "%s, want a condition in CEL, as  nodes[\"worker-1\"].ready == \"True\"", n.Describe())
+		return
+	}
+	*c = Condition(n.Text)
+}
+
+// Schema returns the JSON Schema.
+func (c *Condition) Schema() map[string]any {
+	return map[string]any{"type": []string{"string", "boolean"}, "description": "a condition in CEL"}
+}
+
+// DecodeNode reads [from, to].
+func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind != source.List || len(n.Items) != 2 {
+		d.Problems.At(n, "between: %s, want two times: [1m, 2m30s]", n.Describe())
+		return
+	}
+	from, ok := d.ReadDuration(n.Items[0], "between")
+	to, also := d.ReadDuration(n.Items[1], "between")
+	if ok && also && from > to {
+		d.Problems.At(n, "between: %s is after %s; the earlier time comes first", Duration(from), Duration(to))
+	}
+	*w = Window{from, to}
+}
+
+// Schema returns the JSON Schema.
+func (w *Window) Schema() map[string]any {
+	return map[string]any{"type": "array", "items": source.DurationSchema(), "minItems": 2, "maxItems": 2}
+}

@@ -1,0 +1,61 @@
+package scenario
+
+import (
+	"encoding/json"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/yaml"
+
+	"ksim/sim/api"
+)
+
+// ObjectRef is an object of the manifests.
+type ObjectRef struct {
+	Resource        *api.Resource
+	Namespace, Name string
+}
+
+// ManifestObjects reads which objects the manifests have.
+func (s *Scenario) ManifestObjects() []ObjectRef {
+	var names []ObjectRef
+	release, err := api.ParseRelease(s.Spec.Kubernetes)
+	if err != nil {
+		return nil // cannot be: the scenario was checked
+	}
+	for _, m := range s.Bundle {
+		for _, document := range DocumentSeparator.Split(m.Text, -1) {
+			names = append(names, namesIn(release, []byte(document))...)
+		}
+	}
+	return names
+}
+
+// namesIn reads which objects a document has: one, or those of a List.
+func namesIn(release *api.Release, document []byte) []ObjectRef {
+	var head struct {
+		metav1.TypeMeta `json:",inline"`
+		Metadata        metav1.ObjectMeta `json:"metadata"`
+		Items           []any             `json:"items"`
+	}
+	if yaml.Unmarshal(document, &head) != nil || head.Kind == "" {
+		return nil
+	}
+	if head.Items != nil {
+		var names []ObjectRef
+		for _, item := range head.Items {
+			api.NameItem(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
+			text, _ := json.Marshal(item) // cannot fail: it was read from YAML
+			names = append(names, namesIn(release, text)...)
+		}
+		return names
+	}
+	res := release.ResourceByGVK(schema.FromAPIVersionAndKind(head.APIVersion, head.Kind))
+	if res == nil {
+		return nil
+	}
+	if res.Namespaced && head.Metadata.Namespace == "" {
+		head.Metadata.Namespace = metav1.NamespaceDefault
+	}
+	return []ObjectRef{{res, head.Metadata.Namespace, head.Metadata.Name}}
+}

@@ -1,0 +1,217 @@
+package scenario
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario/source"
+)
+
+var paramName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
+
+// DecodeNode reads {name: value}. A value is text, a number, a boolean, a list or a map.
+func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Null || !d.Want(n, source.Map, "params", "a map of names and values") {
+		return
+	}
+	for _, pair := range n.Pairs {
+		checkParamName(d, pair.Key, "params")
+		*p = append(*p, Param{pair.Key.Text, source.ReadValue(pair.Value).Text})
+	}
+}
+
+// Schema returns the JSON Schema.
+func (p *Params) Schema() map[string]any { return map[string]any{"type": "object"} }
+
+func checkParamName(d *source.Decoder, key *source.Node, section string) {
+	if !paramName.MatchString(key.Text) {
+		d.Problems.At(key, "%s: %q is not a name; allowed are letters, digits, - and _, a letter first", section, key.Text)
+	}
+}
+
+// DecodeNode reads {name: [value, value]}.
+func (v *Vary) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Null || !d.Want(n, source.Map, "vary", "a map of names, each with a list of values") {
+		return
+	}
+	for _, pair := range n.Pairs {
+		checkParamName(d, pair.Key, "vary")
+		if !d.Want(pair.Value, source.List, pair.Key.Text, "a list of values, of which the seed picks one") {
+			continue
+		}
+		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVaried {
+			d.Problems.At(pair.Value, "%s: %d values, want 1 to %d", pair.Key.Text, len(pair.Value.Items), maxVaried)
+		}
+		of := Varied{Name: pair.Key.Text}
+		for _, item := range pair.Value.Items {
+			of.Values = append(of.Values, source.ReadValue(item).Text)
+		}
+		*v = append(*v, of)
+	}
+}
+
+// Schema returns the JSON Schema.
+func (v *Vary) Schema() map[string]any {
+	return map[string]any{"type": "object", "additionalProperties": map[string]any{"type": "array", "minItems": 1,
+		"maxItems": maxVaried}}
+}
+
+// Vary are the parameters of which the seed picks a value, in the order of the file.
+type Vary []Varied
+
+// Varied is a parameter and the values that it may have.
+type Varied struct {
+	Name   string
+	Values []string
+}
+
+// maxVaried is how many values a parameter may have that varies. chosen: each of them is checked.
+const maxVaried = 20
+
+// parameters replaces ${name} in the rest of the file by the values of params and vary, and applies
+// the other settings to the section cluster.
+func (c *checker) parameters(root *source.Node, seed *uint64) error {
+	values, names := map[string]source.Value{}, []string(nil)
+	value := func(name string) (source.Value, bool) {
+		v, ok := values[name]
+		return v, ok
+	}
+	tooLarge := func(n *source.Node, limit int) {
+		c.Problems.At(n, "parameters make the file too large: they add more than %d bytes", limit)
+	}
+	strict := &source.Parameters{Value: value, TooLarge: tooLarge, Unknown: func(n *source.Node, at int, name string) {
+		c.Problems.Within(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), listed(names))
+	}}
+	lax := &source.Parameters{Value: value, TooLarge: tooLarge} // where ${x} may mean something else
+	given := func(key, node *source.Node) {
+		node.Substitute(lax) // with those above it
+		v := source.ReadValue(node)
+		if i := slices.IndexFunc(c.set, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
+			v = source.ParseValue(c.set[i].Value, node)
+		}
+		if !slices.Contains(names, key.Text) {
+			names = append(names, key.Text)
+		}
+		values[key.Text] = v
+	}
+	if node := root.Get("params"); node != nil {
+		for _, p := range node.Pairs {
+			given(p.Key, p.Value)
+		}
+	}
+	if node := root.Get("vary"); node != nil {
+		turn := seedOf(root, seed) - 1 // seeds in a row go through all combinations, from the first values on
+		for _, p := range node.Pairs {
+			if n := uint64(len(p.Value.Items)); n > 0 {
+				given(p.Key, p.Value.Items[turn%n])
+				turn /= n
+			}
+		}
+	}
+	for _, name := range names {
+		c.values = append(c.values, Param{name, values[name].Text})
+	}
+	for _, p := range root.Pairs {
+		switch p.Key.Text {
+		case "params", "vary", "try":
+		case "manifests", "files", "lesson", "task", "questions", "hints":
+			p.Value.Substitute(lax)
+		case "steps", "then", "solutions", "wrong":
+			substituteSteps(p.Value, strict, lax)
+		default:
+			p.Value.Substitute(strict)
+		}
+	}
+	if len(c.set) == 0 {
+		return nil
+	}
+	settings := slices.DeleteFunc(slices.Clone(c.set), func(p Param) bool { return slices.Contains(names, p.Name) })
+	editor := &clusterEditor{root: root, origin: c.origin, given: settings}
+	if err := editor.apply(names); err != nil {
+		return err
+	}
+	c.Remarks = editor.remarks
+	return nil
+}
+
+// substituteSteps puts parameters into what is typed, where the shell has variables of its own, and into all beside it.
+func substituteSteps(steps *source.Node, strict, lax *source.Parameters) {
+	if steps.Kind != source.List {
+		steps.Substitute(strict)
+	}
+	for _, step := range steps.Items {
+		if step.Kind != source.Map {
+			step.Substitute(strict)
+		}
+		for _, field := range step.Pairs {
+			if field.Key.Text == "run" {
+				field.Value.Substitute(lax)
+			} else {
+				field.Value.Substitute(strict)
+			}
+		}
+	}
+}
+
+// seedOf returns the seed that a file runs with.
+func seedOf(root *source.Node, seed *uint64) uint64 {
+	if seed != nil {
+		return *seed
+	}
+	if node := root.Get("seed"); node != nil {
+		if own, err := strconv.ParseUint(node.Text, 10, 64); err == nil {
+			return own
+		}
+	}
+	return 1
+}
+
+// ForSeed returns the scenario with the values that a seed picks for the parameters in vary.
+func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
+	if len(s.Vary) == 0 {
+		return s, nil
+	}
+	return parse(s.origin, s.set, &seed)
+}
+
+// Document returns the file as it was read, with the values of all parameters in their places.
+func (s *Scenario) Document() *source.Node {
+	c := newChecker(s.origin, s.set)
+	root := source.Parse(s.origin.Data, c.Problems)
+	if err := c.parameters(root, s.seed); err != nil {
+		panic(err) // cannot fail: the same was read before
+	}
+	fillTopology(root)
+	root.Pairs = slices.DeleteFunc(root.Pairs, func(p source.Pair) bool {
+		return p.Key.Text == "params" || p.Key.Text == "vary"
+	})
+	return root.Formed()
+}
+
+// checkVaried checks the scenario with every value of each parameter in vary, one parameter at a time.
+func (s *Scenario) checkVaried() error {
+	problems := &source.Problems{File: s.origin.Name}
+	for _, v := range s.Vary {
+		if slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == v.Name }) {
+			continue
+		}
+		for _, value := range v.Values {
+			if slices.Contains(s.Params, Param{v.Name, value}) {
+				continue
+			}
+			_, err := parse(s.origin, append(slices.Clone(s.set), Param{v.Name, value}), nil)
+			var wrong *source.Problems
+			if errors.As(err, &wrong) {
+				problems.Merge(wrong)
+			}
+		}
+	}
+	return problems.Err()
+}
+
+// OwnSeed returns the seed that the scenario runs with when no other is asked for.
+func (s *Scenario) OwnSeed() uint64 { return ptr.Deref(s.Seed, 1) }

@@ -1,0 +1,43 @@
+package scenario
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBuiltinScenariosHaveNoMistakes(t *testing.T) {
+	for _, name := range Builtins() {
+		from, err := Builtin(name)
+		require.NoError(t, err)
+		s, err := Parse(from)
+		require.NoError(t, err)
+		require.Equal(t, name, s.Name)
+	}
+}
+
+func TestStepMayCallAFunctionOfAnEarlierStep(t *testing.T) {
+	const text = "ksim: 1\nname: a\nsteps:\n" +
+		"  - {at: 1m, run: 'upgrade() { kubectl drain $1; }'}\n" +
+		"  - {after: 1s, run: %s worker-1}\n"
+	_, err := Parse(Source{Name: "a.yaml", Data: fmt.Appendf(nil, text, "upgrade")})
+	require.NoError(t, err)
+	_, err = Parse(Source{Name: "a.yaml", Data: fmt.Appendf(nil, text, "upgrad")})
+	require.ErrorContains(t, err, `unknown command "upgrad"`)
+}
+
+// The checks that are left out for a vetted file must neither find anything nor change the
+func TestBuiltinsAreTheSameWhenTheyAreTakenAsVetted(t *testing.T) {
+	for _, name := range Builtins() {
+		from, err := Builtin(name)
+		require.NoError(t, err)
+		checked, err := Parse(from)
+		require.NoError(t, err)
+		from.Vetted = true
+		vetted, err := Parse(from)
+		require.NoError(t, err)
+		vetted.origin.Vetted = false
+		require.Equal(t, checked, vetted, name)
+	}
+}

@@ -1,0 +1,12 @@
+//go:build !js
+
+package scenario
+
+import (
+	"ksim/sim/cluster/spec"
+	"ksim/sim/gateway"
+)
+
+func readRecording(text string, of *spec.Cluster) ([]*gateway.Message, error) {
+	return gateway.ReadRecording(text, gateway.PortsOf(of))
+}

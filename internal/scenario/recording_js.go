@@ -1,0 +1,12 @@
+package scenario
+
+import (
+	"errors"
+
+	"ksim/sim/cluster/spec"
+	"ksim/sim/gateway"
+)
+
+func readRecording(string, *spec.Cluster) ([]*gateway.Message, error) {
+	return nil, errors.New("a browser cannot replay real clients; use the command ksim run")
+}

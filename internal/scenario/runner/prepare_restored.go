@@ -1,0 +1,60 @@
+package runner
+
+import (
+	"errors"
+	"path"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+// awaitRestored waits until the pods of a cluster that existed elsewhere run and are ready, or cannot be.
+func (r *Run) awaitRestored() error {
+	if r.Scenario.Dump == nil {
+		return nil
+	}
+	for _, w := range r.Scenario.Dump.Workloads() {
+		r.bundle = append(r.bundle,
+			scenario.ObjectRef{Resource: api.ResourceOf(w), Namespace: w.GetNamespace(), Name: w.GetName()})
+	}
+	var stuck *StuckError
+	if err := r.until(podsWithin, r.podsToCome); err != nil && !errors.As(err, &stuck) {
+		return err
+	}
+	r.lacking, r.enough = "", 0
+	if err := r.until(podsWithin, r.notReadyPods); err != nil && !errors.As(err, &stuck) {
+		return err
+	}
+	return r.restoreWebhooks()
+}
+
+// restoreWebhooks creates the webhook configurations of the other cluster, once requests to Services get through.
+func (r *Run) restoreWebhooks() error {
+	if r.Scenario.Dump.Webhooks == nil {
+		return nil
+	}
+	if err := r.play(r.Kernel.Now().Add(servicesBegin)); err != nil {
+		return err
+	}
+	file := path.Join(scenario.ManifestDir, "webhooks-of-the-dump.json")
+	if err := r.Cluster.Machine(spec.Admin).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
+		return err
+	}
+	return r.typeIn(shell.NewSession(r.Cluster, spec.Admin), "kubectl create -f "+file, 0)
+}
+
+// notReadyPods names a pod that has a node and is not ready yet.
+func (r *Run) notReadyPods() []string {
+	for _, obj := range r.world.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		over := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+		if pod.Spec.NodeName != "" && !over && !isReady(pod) {
+			return []string{"pod " + pod.Namespace + "/" + pod.Name + " is not ready"}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/scenario/condition"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+// notReady lists what the cluster lacks: machines that have booted, an etcd leader, ready API servers, held locks,
+// ready nodes.
+func (r *Run) notReady() []string {
+	for _, m := range r.world.Machines() {
+		if !r.Cluster.Machine(m.Name).Booted() {
+			return []string{"the machine " + m.Name + " has not booted"}
+		}
+	}
+	if r.examiner != nil && !r.examiner.Booted() {
+		return []string{"the examiner's machine has not booted"}
+	}
+	if r.world.Etcd().Leader == "" {
+		return []string{"etcd has no leader"}
+	}
+	for _, server := range r.world.APIReady() {
+		if !server.Ready {
+			return []string{"the API server of " + server.Machine + " is not ready"}
+		}
+	}
+	for _, component := range condition.Components() {
+		if r.elects(component) {
+			if r.world.Holder(component) == "" {
+				return []string{"no instance holds the lock of " + component}
+			}
+			continue
+		}
+		for _, server := range r.world.APIReady() {
+			if !slices.Contains(r.world.Leaders(component), server.Machine) {
+				return []string{"the " + component + " of " + server.Machine + " has not begun its work"}
+			}
+		}
+	}
+	ready := map[string]bool{}
+	for _, obj := range r.world.Objects(api.Nodes) {
+		for _, c := range obj.(*corev1.Node).Status.Conditions {
+			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
+				ready[obj.GetName()] = true
+			}
+		}
+	}
+	var lacks []string
+	for _, name := range r.Scenario.ConditionNames().Nodes {
+		if !ready[name] {
+			lacks = append(lacks, "node "+name+" is not Ready")
+		}
+	}
+	return lacks
+}
+
+// elects reports whether a component takes part in leader election.
+func (r *Run) elects(component string) bool {
+	for _, f := range r.Scenario.Spec.Flags[component] {
+		if f.Name == "leader-elect" && f.Value == "false" {
+			return false
+		}
+	}
+	return true
+}
+
+// prepareSystemPods installs kubeadm's add-ons where the scenario wants them, and waits until all system pods are there
+// and ready, as an administrator finds them on a good day. A scenario's own files may keep some from that, so it waits
+// at most podsWithin.
+func (r *Run) prepareSystemPods() error {
+	if r.Scenario.Spec.Addons {
+		if err := r.installAddons(); err != nil {
+			return err
+		}
+	}
+	var stuck *StuckError
+	if err := r.until(podsWithin, r.systemPodsToCome); err != nil && !errors.As(err, &stuck) {
+		return err
+	}
+	return nil
+}
+
+// installAddons has kubeadm install CoreDNS and kube-proxy, on the first control plane.
+func (r *Run) installAddons() error {
+	var installing sim.EventID
+	first := r.Scenario.Spec.FirstControlPlane()
+	r.Kernel.Outside(func() {
+		installing = r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
+			Machine: first, Component: "shell", Message: "kubeadm installs CoreDNS and kube-proxy"})
+	})
+	command := "kubeadm init phase addon all"
+	if release, err := api.ParseRelease(r.Scenario.Spec.Kubernetes); err == nil && release.Minor < 13 {
+		command = "kubeadm alpha phase addon all"
+	}
+	command += " --control-plane-endpoint " + r.Scenario.Spec.ProxyEndpoint() + " --pod-network-cidr 10.244.0.0/16"
+	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // some connections time out
+		command = "until " + command + "; do sleep 1; done"
+	}
+	return r.typeIn(shell.NewSession(r.Cluster, first), command, installing)
+}
+
+// systemPodsToCome names the first pods of the control plane or of the add-ons that are missing or not ready.
+func (r *Run) systemPodsToCome() []string {
+	ready := map[string]int{} // by name, or by the workload's label
+	for _, obj := range r.world.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		if pod.Namespace == metav1.NamespaceSystem && isReady(pod) {
+			ready[pod.Name]++
+			ready[pod.Labels["k8s-app"]]++
+		}
+	}
+	var lacks []string
+	want := func(name string, count int) {
+		if ready[name] < count && lacks == nil {
+			lacks = []string{fmt.Sprintf("%d of %d pods %s are ready", ready[name], count, name)}
+		}
+	}
+	s := r.Scenario.Spec
+	for _, server := range r.world.APIReady() {
+		if s.Install != spec.Kubeadm {
+			break
+		}
+		for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
+			want(component+"-"+server.Machine, 1)
+		}
+		if s.Balancer() == spec.KubeVIP {
+			want("kube-vip-"+server.Machine, 1)
+		}
+		if s.Topology != spec.External {
+			want("etcd-"+server.Machine, 1)
+		}
+	}
+	if s.Addons {
+		want("kube-dns", 2)
+		want("kube-proxy", len(r.Scenario.ConditionNames().Nodes))
+	}
+	return lacks
+}
+
+func isReady(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}

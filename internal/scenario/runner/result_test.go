@@ -1,0 +1,45 @@
+package runner
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// A question is answered by the run: a choice is right only while the expectation that shows it holds, and a measured
+// time counts from the start of the question's step.
+func TestAnswersAreThoseThatTheRunShows(t *testing.T) {
+	run := &Result{
+		Steps: []StepResult{{Name: "crash", T: time.Minute}, {Name: "return", T: 8 * time.Minute}},
+		Expectations: []ExpectationResult{{Name: "noticed", Verdict: Pass, T: 110250 * time.Millisecond},
+			{Name: "replaced", Verdict: Fail, T: 400 * time.Second, Detail: "not by 6:40"}},
+	}
+	third := 3
+	for name, c := range map[string]struct { // any order: each by itself
+		question scenario.Question
+		choice   int
+		time     time.Duration
+		wrong    string
+	}{
+		"named by the file alone": {scenario.Question{Before: "crash", Answer: &third}, 3, 0, ""},
+		"shown":                   {scenario.Question{Before: "crash", Answer: &third, Shown: "noticed"}, 3, 0, ""},
+		"not shown":               {scenario.Question{Before: "crash", Answer: &third, Shown: "replaced"}, 3, 0, "not by 6:40"},
+		"measured":                {scenario.Question{Before: "crash", Measured: "noticed"}, 0, 50250 * time.Millisecond, ""},
+		"measured too early":      {scenario.Question{Before: "return", Measured: "noticed"}, 0, 0, "before the step"},
+		"its step did not begin":  {scenario.Question{Before: "nothing", Measured: "noticed"}, 0, 0, "did not begin"},
+		"its expectation is gone": {scenario.Question{Before: "crash", Measured: "nothing"}, 0, 0, "not judged"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			answer, err := run.AnswerTo(&c.question)
+			if c.wrong != "" {
+				require.ErrorContains(t, err, c.wrong)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, [2]any{c.choice, c.time}, [2]any{answer.Choice, answer.Time})
+		})
+	}
+}

@@ -1,0 +1,34 @@
+package runner
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// Where two of five requests fail, all five of a second do so by chance now and again. That more do means an outage.
+func TestAFewFailuresInARowAreNoOutage(t *testing.T) {
+	spell := func(failed ...uint16) *Spell {
+		s := &Spell{From: time.Minute}
+		for _, f := range failed {
+			s.Seconds = append(s.Seconds, Requests{Sent: 5, Failed: f})
+			s.Sent, s.Failed = s.Sent+5, s.Failed+int(f)
+		}
+		return s
+	}
+	for _, c := range []struct {
+		spell *Spell
+		down  bool
+	}{
+		{spell(2, 1, 3, 2, 2, 2, 3, 1, 5), false},
+		{spell(2, 1, 3, 2, 2, 2, 3, 1, 5, 5), true},
+		{spell(1, 5), false}, // too few to say how many fail
+		{spell(1, 5, 5), true},
+		{spell(5), true},
+		{spell(5, 4), false},
+	} {
+		_, down := c.spell.Down(c.spell.From + time.Duration(len(c.spell.Seconds))*time.Second)
+		assert.Equal(t, c.down, down, "%v", c.spell.Seconds)
+	}
+}

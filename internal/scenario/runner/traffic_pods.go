@@ -1,0 +1,133 @@
+package runner
+
+import (
+	"fmt"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
+)
+
+// Some probes ask the API for a pod, and succeed when the cluster has done its part: repair deletes the only pod of a
+// ReplicaSet, and another must become ready; schedule creates a pod, and it must get a node. The requests go to the API
+// as users' do; what becomes of the pod is seen in the cluster's true state.
+
+// These pods are in kube-system, among those that a reader is not told of.
+
+// podLook is how often such a probe looks whether its pod is there. chosen: as often as somebody who watches.
+const podLook = 100 * time.Millisecond
+
+// askForPod sends the request of a probe that asks for a pod.
+func (p *probe) askForPod(s *shot) {
+	meta := metav1.ObjectMeta{Name: "probe-" + p.spec.Name, Namespace: metav1.NamespaceSystem}
+	meta.Labels = map[string]string{probeLabel: meta.Name}
+	r := p.toPods(api.Create)
+	if p.spec.API == "schedule" {
+		meta.Name += fmt.Sprintf("-%d", s.number)
+		r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
+		p.ask(r, func(err error) {
+			p.awaitPod(s, err, "no node", func(pod *corev1.Pod) bool { return pod.Name == meta.Name && pod.Spec.NodeName != "" })
+		})
+		return
+	}
+	replaced := func(err error) {
+		p.awaitPod(s, err, "no ready pod in its place", func(pod *corev1.Pod) bool {
+			return pod.Labels[probeLabel] == meta.Name && isReady(pod)
+		})
+	}
+	if len(p.objects) > 0 {
+		r, now := p.toPods(api.DeleteCollection), int64(0)
+		r.LabelSelector, r.GracePeriodSeconds = labels.SelectorFromSet(meta.Labels), &now
+		p.ask(r, replaced)
+		return
+	}
+	one := int32(1)
+	r.Resource = api.ReplicaSets
+	r.Object = &appsv1.ReplicaSet{ObjectMeta: meta, Spec: appsv1.ReplicaSetSpec{Replicas: &one,
+		Selector: &metav1.LabelSelector{MatchLabels: meta.Labels},
+		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
+	p.ask(r, func(err error) {
+		if err == nil || apierrors.IsAlreadyExists(err) {
+			err, p.objects = nil, []written{{exists: true}}
+		}
+		replaced(err)
+	})
+}
+
+const probeLabel = "probe"
+
+func probePod() corev1.PodSpec {
+	return corev1.PodSpec{Containers: []corev1.Container{{Name: "pause", Image: "registry.k8s.io/pause:3.10"}}}
+}
+
+func (p *probe) toPods(verb api.Verb) *api.Request {
+	return &api.Request{Verb: verb, Resource: api.Pods, Namespace: metav1.NamespaceSystem, User: probeUser,
+		UserAgent: "probe/" + p.spec.Name, Within: p.within, Machine: p.process.Machine().Name}
+}
+
+// ask sends a request over a connection of its own.
+func (p *probe) ask(r *api.Request, then func(error)) {
+	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.within})
+	transport.Start(p.address, r, p.within, func(_ any, err error) {
+		transport.Close()
+		then(err)
+	})
+}
+
+// awaitPod decides a request when a pod is as wanted, or when its time is over.
+func (p *probe) awaitPod(s *shot, err error, lacks string, wanted func(*corev1.Pod) bool) {
+	seen := ^uint64(0)
+	var look func()
+	look = func() {
+		changes := p.run.world.Changes().Of[truth.Pods]
+		there := changes != seen && p.hasPod(wanted)
+		seen = changes
+		switch {
+		case there:
+			p.decide(s, "")
+		case p.run.Now()-s.at >= p.within:
+			p.decide(s, lacks+" within "+inWords(p.within))
+		default:
+			p.process.Scope().After(podLook, "probe", look)
+			return
+		}
+		p.tidy(s)
+	}
+	if err != nil {
+		p.decide(s, failureOf(nil, err, p.within))
+		return
+	}
+	look()
+}
+
+// tidy deletes the pod that was created to get a node, also earlier ones that could not be deleted then.
+func (p *probe) tidy(s *shot) {
+	if p.spec.API != "schedule" {
+		return
+	}
+	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.met.numbers)
+	for _, object := range p.run.world.Objects(api.Pods) {
+		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.met.numbers && object.GetName() == later {
+			continue
+		}
+		r, now := p.toPods(api.Delete), int64(0)
+		r.Name, r.GracePeriodSeconds = object.GetName(), &now
+		p.ask(r, func(error) {}) // if it fails, the next probe does it
+	}
+}
+
+func (p *probe) hasPod(wanted func(*corev1.Pod) bool) bool {
+	for _, object := range p.run.world.Objects(api.Pods) {
+		if pod, ok := object.(*corev1.Pod); ok && pod.Namespace == metav1.NamespaceSystem && wanted(pod) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,71 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario/source"
+)
+
+// Matches reports whether each word of the query occurs in the name, title, theme or lesson. Case is ignored.
+func (s *Summary) Matches(query string) bool {
+	text := strings.ToLower(strings.Join([]string{s.Name, s.Title, s.Theme, s.Lesson}, "\n"))
+	for word := range strings.FieldsSeq(strings.ToLower(query)) {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return true
+}
+
+// UnknownScenario returns the error for a name that no built-in scenario has. It suggests the nearest names.
+func UnknownScenario(name string) error {
+	return fmt.Errorf("unknown scenario %q%s; ksim list --all shows all", name, SuggestScenarios(name))
+}
+
+// SuggestScenarios returns a hint that names the built-in scenarios most like a name, or "" if none is like it.
+func SuggestScenarios(name string) string {
+	return suggestBuiltins(name, func(Summary) bool { return true })
+}
+
+// SuggestDrills is SuggestScenarios for drills only.
+func SuggestDrills(name string) string {
+	return suggestBuiltins(name, func(s Summary) bool { return s.Drill })
+}
+
+func suggestBuiltins(name string, wanted func(Summary) bool) string {
+	all, err := Summaries()
+	if err != nil {
+		return "" // the hint is optional
+	}
+	// The scenarios of the guide come first, so that they win a tie.
+	var inGuide []string
+	for _, chapter := range Guide() {
+		inGuide = slices.Concat(inGuide, chapter.Lessons, chapter.Drills)
+	}
+	rank := func(s Summary) int {
+		if i := slices.Index(inGuide, s.Name); i >= 0 {
+			return i
+		}
+		return len(inGuide)
+	}
+	slices.SortStableFunc(all, func(a, b Summary) int { return rank(a) - rank(b) })
+
+	var candidates []source.Candidate
+	for _, s := range all {
+		if wanted(s) {
+			candidates = append(candidates, source.Candidate{Name: s.Name, Title: s.Title})
+		}
+	}
+	return source.DidYouMean(source.Similar(name, candidates))
+}
+
+// SuggestTopologies returns a hint that names the built-in topologies most like a name, or "" if none is like it.
+func SuggestTopologies(name string) string {
+	var candidates []source.Candidate
+	for _, topology := range TopologyNames() {
+		candidates = append(candidates, source.Candidate{Name: topology})
+	}
+	return source.DidYouMean(source.Similar(name, candidates))
+}

@@ -1,0 +1,296 @@
+package scenario
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+)
+
+// This file applies --set NAME=VALUE to the section cluster of a scenario. NAME is a field of that section, a flag of
+// a component, or one of the names that reports use (see namedSettings). Parameters are handled in parameters.go.
+
+// clusterEditor changes the section cluster of a parsed file, before it is decoded and checked.
+type clusterEditor struct {
+	root    *source.Node
+	origin  Source
+	given   []Param  // what the user has set, without the parameters of the scenario
+	remarks []string // sentences that say what else was changed
+}
+
+// apply makes the changes. params are the names of the scenario's parameters, for messages. It returns an error for an
+// unknown or ambiguous name. Most values are checked later, together with the rest of the file.
+func (e *clusterEditor) apply(params []string) error {
+	var fields, named []Param
+	for _, s := range e.given {
+		if isClusterField(s.Name) {
+			fields = append(fields, s)
+		} else {
+			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
+		}
+	}
+	setFields(e.root, fields)
+	fillTopology(e.root)
+	e.adaptTopology()
+	e.adaptAddons()
+	if e.origin.Builtin {
+		e.dropMissingFlags()
+	}
+	for _, s := range named {
+		if err := e.setByName(s, params); err != nil {
+			return err
+		}
+	}
+	e.adaptTimeouts(named)
+	return nil
+}
+
+// get returns the node at a path below cluster, or nil.
+func (e *clusterEditor) get(path ...string) *source.Node {
+	node := e.root.Get("cluster").Meant()
+	for _, key := range path {
+		node = node.Get(key).Meant()
+	}
+	return node
+}
+
+// text returns the scalar at a path below cluster, or "".
+func (e *clusterEditor) text(path ...string) string {
+	if node := e.get(path...); node != nil {
+		return node.Text
+	}
+	return ""
+}
+
+// put sets the value at a path below cluster.
+func (e *clusterEditor) put(value string, path ...string) {
+	e.root.Put(append([]string{"cluster"}, path...), value)
+}
+
+// isGiven reports whether the user has set a name.
+func (e *clusterEditor) isGiven(name string) bool {
+	return slices.ContainsFunc(e.given, func(p Param) bool { return p.Name == name })
+}
+
+func (e *clusterEditor) remark(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(e.remarks, text) {
+		e.remarks = append(e.remarks, text)
+	}
+}
+
+// release returns the cluster's Kubernetes release. If that is invalid, it returns the default.
+func (e *clusterEditor) release() *api.Release {
+	for _, name := range []string{e.text("kubernetes"), e.origin.Release} {
+		if release, err := api.ParseRelease(name); err == nil {
+			return release
+		}
+	}
+	return api.ReleaseOf(api.DefaultMinor)
+}
+
+// controlPlanes returns the number of control plane nodes that the section asks for.
+func (e *clusterEditor) controlPlanes() int {
+	node := e.get("controlPlanes")
+	switch topology := spec.Topology(e.text("topology")); {
+	case node != nil && node.Kind == source.List:
+		return len(node.Items)
+	case node != nil:
+		count, _ := strconv.Atoi(node.Text) // an invalid number is reported when the section is decoded
+		return count
+	case topology == spec.Stacked, topology == spec.External, e.get("etcd") != nil:
+		return defaultHA
+	}
+	return 1
+}
+
+// adaptTopology makes the fields topology, controlPlanes and etcd agree after the user has set only some of them.
+func (e *clusterEditor) adaptTopology() {
+	topology := spec.Topology(e.text("topology"))
+	switch {
+	case e.isGiven("topology"):
+		if topology != spec.Stacked {
+			return
+		}
+		if !e.isGiven("etcd") {
+			e.get().Delete("etcd")
+		}
+		if !e.isGiven("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
+			e.put(strconv.Itoa(defaultHA), "controlPlanes")
+		}
+	case e.isGiven("etcd") && topology != spec.External:
+		if e.get("controlPlanes") == nil && topology != spec.Stacked {
+			e.put("1", "controlPlanes")
+		}
+		e.put(string(spec.External), "topology")
+		e.remark("etcd gets machines of its own: the topology is now external.")
+	case e.isGiven("controlPlanes") && e.controlPlanes() > 1 && topology == spec.Single:
+		e.put(string(spec.Stacked), "topology")
+		if e.get("loadBalancer") == nil {
+			e.remark("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +
+				"servers through a load balancer.")
+		} else {
+			e.remark("Each control plane node gets an etcd member (the stacked topology).")
+		}
+	}
+}
+
+// setsWholeTopology reports whether the user has given a named topology or a file, and not only where etcd runs.
+func (e *clusterEditor) setsWholeTopology() bool {
+	return slices.ContainsFunc(e.given, func(p Param) bool {
+		return p.Name == "topology" && !slices.Contains(topologyKinds(), p.Value)
+	})
+}
+
+// adaptAddons switches kubeadm's add-ons off if the user asks for an installation without kubeadm.
+func (e *clusterEditor) adaptAddons() {
+	if e.isGiven("install") && e.text("install") == string(spec.Systemd) && e.text("addons") == "true" &&
+		!e.isGiven("addons") {
+		e.put("false", "addons")
+		e.remark("The add-ons are left out, because only kubeadm installs them.")
+	}
+}
+
+// dropMissingFlags removes the file's flags that the release does not have, so that a scenario about an old flag can
+// be tried on a new release.
+func (e *clusterEditor) dropMissingFlags() {
+	release := e.release()
+	for _, flag := range api.VersionedFlags() {
+		if e.get("flags", flag.Component, flag.Name) == nil || release.HasFlag(flag.Component, flag.Name) ||
+			e.isGiven("flags."+flag.Component+"."+flag.Name) {
+			continue
+		}
+		e.get("flags", flag.Component).Delete(flag.Name)
+		e.remark("The scenario's flag --%s is left out: %s.", flag.Name, missingFlag(flag.Component, flag.Name, release))
+	}
+}
+
+// setByName applies a setting that is neither a parameter nor a field of the cluster.
+func (e *clusterEditor) setByName(s Param, params []string) error {
+	if named := findNamedSetting(s.Name); named != nil {
+		if err := named.apply(e, s.Value); err != nil {
+			return fmt.Errorf("--set %s=%s: %w", s.Name, s.Value, err)
+		}
+		return nil
+	}
+	components := componentsWithFlag(s.Name, e.release())
+	switch {
+	case len(components) == 0 || fieldSynonyms[strings.ToLower(s.Name)] != "":
+		return e.unknownName(s.Name, params)
+	case len(components) > 1 && !meansTheSameEverywhere(s.Name):
+		return fmt.Errorf("--set %s: several components have this flag (%s); say which one, as in --set flags.%s.%s=%s",
+			s.Name, strings.Join(components, ", "), components[0], s.Name, s.Value)
+	}
+	value := s.Value
+	if s.Name == "election-timeout" || s.Name == "heartbeat-interval" {
+		value = inMilliseconds(value)
+	}
+	for _, component := range components {
+		e.put(value, "flags", component, s.Name)
+	}
+	if len(components) > 1 {
+		e.remark("--%s is set on %s.", s.Name, strings.Join(components, " and "))
+	}
+	return nil
+}
+
+// fieldSynonyms maps words that people use for fields of the cluster to these fields. Some are also flags, which
+// nobody means when they type --set version=v1.30.
+var fieldSynonyms = map[string]string{
+	"master": "controlPlanes", "masters": "controlPlanes", "members": "controlPlanes", "nodes": "workers",
+	"release": "kubernetes", "version": "kubernetes",
+}
+
+// unknownName returns the error for a name that cannot be set.
+func (e *clusterEditor) unknownName(name string, params []string) error {
+	word := e.origin.Name
+	if e.origin.Builtin {
+		word = strings.TrimSuffix(word, ".yaml")
+	}
+	if e.inManifests(name) {
+		advice := "edit the file"
+		if e.origin.Builtin {
+			advice = fmt.Sprintf("edit a copy:  ksim show %s > mine.yaml", word)
+		}
+		return fmt.Errorf("--set %s: that is a field in the scenario's manifests, which --set does not change; %s", name,
+			advice)
+	}
+	return fmt.Errorf("scenario %s has no parameter %q%s; it has: %s\n--set also takes the fields of cluster: and the "+
+		"flags of components; see ksim show %s --settings", word, name, e.suggestName(name, params), listed(params), word)
+}
+
+// suggestName returns ` (did you mean "x"?)` for a name that can be set and is like the unknown one, or "".
+func (e *clusterEditor) suggestName(unknown string, params []string) string {
+	const didYouMean = " (did you mean %q?)"
+	if field := fieldSynonyms[strings.ToLower(unknown)]; field != "" {
+		return fmt.Sprintf(didYouMean, field)
+	}
+	common := slices.Concat(params, clusterFields(), slices.Sorted(maps.Keys(flagDescriptions))) // any order: sorted
+	for _, named := range namedSettings() {
+		common = append(common, named.name)
+	}
+	const shortestPart = 5 // fewer letters are part of too many names
+	contains := func(name string) bool {
+		return len(unknown) >= shortestPart && strings.Contains(strings.ToLower(name), strings.ToLower(unknown))
+	}
+	if i := slices.IndexFunc(common, contains); i >= 0 {
+		return fmt.Sprintf(didYouMean, common[i])
+	}
+	return source.Suggest(unknown, slices.Concat(common, flagNames(e.release())))
+}
+
+// inManifests reports whether a manifest in the file has a key of that name.
+func (e *clusterEditor) inManifests(name string) bool {
+	manifests := e.root.Get("manifests")
+	return manifests != nil && slices.ContainsFunc(manifests.Items, func(manifest *source.Node) bool {
+		return strings.Contains(manifest.Text, " "+name+":") || strings.Contains(manifest.Text, "{"+name+":")
+	})
+}
+
+// inMilliseconds converts a duration such as 2s to the number that etcd's flags take. Other text is returned as it is.
+func inMilliseconds(value string) string {
+	if d, err := time.ParseDuration(value); err == nil && d%time.Millisecond == 0 {
+		return strconv.FormatInt(d.Milliseconds(), 10)
+	}
+	return value
+}
+
+// setFields sets fields of the cluster.
+func setFields(root *source.Node, fields []Param) {
+	if i := slices.IndexFunc(fields, func(f Param) bool { return f.Name == "topology" }); i >= 0 {
+		replaceTopology(root, fields[i].Value)
+	}
+	for _, f := range fields {
+		path := append([]string{"cluster"}, strings.Split(f.Name, ".")...)
+		if parent, isP99 := strings.CutSuffix(f.Name, ".p99"); isP99 && strings.Contains(parent, ".") {
+			keepMedian(root, path[:len(path)-1])
+		}
+		root.Put(path, f.Value)
+	}
+}
+
+// keepMedian turns the time at a path into {p50: time}, so that a p99 can be set beside it.
+func keepMedian(root *source.Node, path []string) {
+	at := root
+	for _, key := range path {
+		at = at.Get(key).Meant()
+	}
+	if at != nil && at.Kind == source.Scalar {
+		root.Put(slices.Concat(path, []string{"p50"}), at.Text)
+	}
+}
+
+func clusterFields() []string { return source.Keys(reflect.TypeFor[Cluster]()) }
+
+// isClusterField reports whether a name is a field of the section cluster, or one below it: kubernetes,
+// flags.kubelet.node-status-update-frequency.
+func isClusterField(name string) bool {
+	first, _, _ := strings.Cut(name, ".")
+	return slices.Contains(clusterFields(), first)
+}

@@ -1,0 +1,157 @@
+package scenario
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim/cluster/spec"
+)
+
+// Setting is something that --set can name.
+type Setting struct {
+	Name        string
+	Value       string // in this scenario, as --set takes it; "" if it is Fixed
+	Description string
+	Fixed       bool // it cannot be changed, and Description says why
+}
+
+// flagDescriptions explains the flags that reports name, and those that belong to them.
+var flagDescriptions = map[string]string{
+	"node-monitor-grace-period": "how long a node may send no heartbeat before it is marked NotReady",
+	podEvictionTimeoutFlag:      "how long after a node's last heartbeat its pods are deleted (up to v1.12)",
+	"node-eviction-rate":        "how many lost nodes per second, in each zone, get the taint that evicts their pods",
+	"unhealthy-zone-threshold":  "the share of NotReady nodes from which evictions in a zone slow down or stop",
+	"election-timeout":          "milliseconds that an etcd member waits for its leader before it starts an election",
+
+	"pod-max-in-unschedulable-pods-duration": "how long the scheduler waits at most before it tries a Pending pod again",
+}
+
+// Setting returns the setting that a report calls by that name. ok is false if there is none.
+func (s *Scenario) Setting(name string) (setting Setting, ok bool) {
+	if named := findNamedSetting(name); named != nil {
+		setting = Setting{Name: name, Description: named.description, Fixed: named.current == nil}
+		if !setting.Fixed {
+			setting.Value = named.current(s)
+		}
+	} else if components := componentsWithFlag(name, s.release()); len(components) > 0 {
+		setting = Setting{Name: name, Value: s.flagValue(components[0], name),
+			Description: cmp.Or(flagDescriptions[name], "a flag of "+strings.Join(components, " and "))}
+	} else {
+		return Setting{}, false
+	}
+	if i := slices.IndexFunc(s.Params, func(p Param) bool { return p.Name == name }); i >= 0 {
+		setting.Value = s.Params[i].Value // --set prefers the parameter
+	}
+	return setting, true
+}
+
+// Settings returns the settings that matter to the scenario: those that decided something in a run of it, whose names
+// the caller passes, then the flags that it sets, its parameters, and the shape of its cluster.
+func (s *Scenario) Settings(decisive []string) []Setting {
+	var all []Setting
+	add := func(setting Setting) {
+		if !slices.ContainsFunc(all, func(known Setting) bool { return known.Name == setting.Name }) {
+			all = append(all, setting)
+		}
+	}
+	// The load balancer's health checks come up in most runs, and seldom matter most.
+	isHealthCheck := func(name string) bool { return name == "fall" || name == "rise" }
+	others := slices.DeleteFunc(slices.Clone(decisive), isHealthCheck)
+	for _, name := range append(others, decisive...) {
+		if setting, ok := s.Setting(name); ok {
+			add(setting)
+		}
+	}
+	for _, component := range Components() {
+		for _, flag := range s.Spec.Flags[component] {
+			name := flag.Name
+			if len(componentsWithFlag(name, s.release())) > 1 && !meansTheSameEverywhere(name) {
+				name = "flags." + component + "." + name
+			}
+			add(Setting{Name: name, Value: flag.Value, Description: cmp.Or(flagDescriptions[name], "a flag of "+component)})
+		}
+	}
+	for _, p := range s.Params {
+		add(Setting{Name: p.Name, Value: p.Value, Description: "a parameter of this scenario"})
+	}
+	add(Setting{Name: "kubernetes", Value: s.Spec.Kubernetes, Description: "the release, with its defaults and behaviour"})
+	if s.Dump != nil { // the machines are those of the copied cluster
+		return all
+	}
+	add(Setting{Name: "controlPlanes", Value: strconv.Itoa(s.Spec.ControlPlanes),
+		Description: "the number of control plane nodes (masters)"})
+	if s.Spec.Topology == spec.External {
+		add(Setting{Name: "etcd", Value: strconv.Itoa(s.Spec.Etcd), Description: "the number of etcd machines"})
+	}
+	add(Setting{Name: "workers", Value: strconv.Itoa(len(s.Spec.Workers)), Description: "the number of workers"})
+	add(Setting{Name: "topology", Value: string(s.Spec.Topology),
+		Description: "where etcd runs (single, stacked, external), or a name from ksim topology list"})
+	return all
+}
+
+// Scaled returns the value multiplied by numerator/denominator, in the same notation. Whole numbers stay whole, and
+// are at least 1. ok is false if the value is neither a number nor a duration.
+func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
+	if n, err := strconv.Atoi(s.Value); err == nil {
+		return strconv.Itoa(max(n*numerator/denominator, 1)), true
+	}
+	if x, err := strconv.ParseFloat(s.Value, 64); err == nil {
+		return strconv.FormatFloat(x*float64(numerator)/float64(denominator), 'g', 4, 64), true
+	}
+	if d, err := time.ParseDuration(s.Value); err == nil {
+		return Duration(d * time.Duration(numerator) / time.Duration(denominator)), true
+	}
+	return "", false
+}
+
+// Suggestion returns a change that is worth trying next, as NAME=VALUE: the first of the scenario's own suggestions,
+// or else a shorter time for a setting that decided something in a run, or else a larger cluster. decisive is as for
+// Settings. It never suggests what has been set already, and returns "" if nothing is left.
+func (s *Scenario) Suggestion(decisive []string) string {
+	candidates := slices.Clone(s.Try)
+	for _, name := range []string{"tolerationSeconds", podEvictionTimeoutFlag, "node-monitor-grace-period",
+		"leaseDurationSeconds", "election-timeout"} {
+		// A lone controller manager waits for its own old Lease after a restart, which is seldom the point.
+		if !slices.Contains(decisive, name) || name == "leaseDurationSeconds" && s.Spec.ControlPlanes == 1 {
+			continue
+		}
+		setting, _ := s.Setting(name)
+		value, ok := setting.Scaled(1, 2)
+		if name == "tolerationSeconds" {
+			value, ok = setting.Scaled(1, 5) // 60 is what people usually choose in place of 300
+		}
+		if ok && value != setting.Value {
+			candidates = append(candidates, name+"="+value)
+		}
+	}
+	if s.Dump == nil {
+		if planes := s.Spec.ControlPlanes; planes < 5 && len(s.Cluster.ControlPlanes.List) == 0 {
+			nextOdd := planes + 1 + planes%2
+			candidates = append(candidates, "controlPlanes="+strconv.Itoa(nextOdd))
+		}
+		if len(s.Cluster.Workers.List) == 0 && len(s.Spec.Workers) < maxWorkers {
+			candidates = append(candidates, "workers="+strconv.Itoa(len(s.Spec.Workers)+1))
+		}
+	}
+	for _, candidate := range candidates {
+		name, _, _ := strings.Cut(candidate, "=")
+		if !s.isSet(name) {
+			return candidate
+		}
+	}
+	return ""
+}
+
+// isSet reports whether the user has set a name, or another one that changes the same thing.
+func (s *Scenario) isSet(name string) bool {
+	related := [][]string{{"topology", "controlPlanes", "etcd"}, {"leaseDurationSeconds", leaseDurationFlag}}
+	return slices.ContainsFunc(s.set, func(p Param) bool {
+		return p.Name == name || strings.HasSuffix(p.Name, "."+name) ||
+			slices.ContainsFunc(related, func(group []string) bool {
+				return slices.Contains(group, name) && slices.Contains(group, p.Name)
+			})
+	})
+}

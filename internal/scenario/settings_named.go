@@ -1,0 +1,299 @@
+package scenario
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim/cluster/spec"
+	"ksim/sim/lb/balancer"
+)
+
+// Names of the components and flags that several settings refer to.
+const (
+	apiServer         = "kube-apiserver"
+	controllerManager = "kube-controller-manager"
+	kubeScheduler     = "kube-scheduler"
+
+	unreachableTolerationFlag = "default-unreachable-toleration-seconds"
+	notReadyTolerationFlag    = "default-not-ready-toleration-seconds"
+	podEvictionTimeoutFlag    = "pod-eviction-timeout"
+	leaseDurationFlag         = "leader-elect-lease-duration"
+	renewDeadlineFlag         = "leader-elect-renew-deadline"
+	retryPeriodFlag           = "leader-elect-retry-period"
+)
+
+// namedSetting is a setting that reports name, and that is neither a flag nor a top-level field of the cluster.
+type namedSetting struct {
+	name        string
+	description string
+	// apply changes the flags or fields behind the name. Its error says why that is not possible.
+	apply func(e *clusterEditor, value string) error
+	// current returns the value in a scenario, as --set takes it. It is nil if the setting cannot be changed.
+	current func(s *Scenario) string
+}
+
+func namedSettings() []namedSetting {
+	return []namedSetting{
+		{
+			name: "tolerationSeconds",
+			description: `how long pods stay on a NotReady node, unless they have a toleration of their own (once called the ` +
+				`"pod eviction timeout")`,
+			apply:   (*clusterEditor).setTolerationSeconds,
+			current: func(s *Scenario) string { return s.flagValue(apiServer, unreachableTolerationFlag) },
+		},
+		{
+			name:        "leaseDurationSeconds",
+			description: "how long a standby waits for a silent leader before it takes over (--" + leaseDurationFlag + ")",
+			apply: func(e *clusterEditor, value string) error {
+				return e.setElectionTime(leaseDurationFlag, "duration", value)
+			},
+			current: func(s *Scenario) string {
+				lease, _ := time.ParseDuration(s.flagValue(controllerManager, leaseDurationFlag))
+				return strconv.Itoa(int(lease / time.Second))
+			},
+		},
+		{
+			name:        "renewDeadline",
+			description: "how long a leader tries to renew its Lease before it stops (--" + renewDeadlineFlag + ")",
+			apply: func(e *clusterEditor, value string) error {
+				return e.setElectionTime(renewDeadlineFlag, "renewDeadline", value)
+			},
+			current: func(s *Scenario) string { return s.flagValue(controllerManager, renewDeadlineFlag) },
+		},
+		{
+			name:        "StartLimitBurst",
+			description: "how often systemd starts a failing service within 10 s before it gives up",
+			apply: func(e *clusterEditor, value string) error {
+				e.put(value, "startLimitBurst")
+				return nil
+			},
+			current: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
+		},
+		balancerSetting("inter", "inter", "time between two health checks of an API server",
+			func(lb *spec.LoadBalancer) any { return Duration(lb.Inter) }),
+		balancerSetting("fall", "fall", "how many health checks in a row must fail until an API server counts as down",
+			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Fall, lb.Fall) }),
+		balancerSetting("rise", "rise", "how many health checks in a row must pass until an API server counts as up",
+			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Rise, lb.Rise) }),
+		balancerSetting("advert_int", "advertInt", "seconds between keepalived's VRRP advertisements; a backup takes "+
+			"over after three are missing",
+			func(lb *spec.LoadBalancer) any { return int(cmp.Or(lb.AdvertInt, time.Second) / time.Second) }),
+		balancerSetting("priority", "priority", "keepalived's priority on the first machine; the others have lower ones",
+			func(lb *spec.LoadBalancer) any { return lb.FirstPriority() }),
+		balancerSetting("hairpin", "hairpin", "what happens when a node calls its own cloud load balancer: works, fails, "+
+			"itself", func(lb *spec.LoadBalancer) any { return lb.Hairpin }),
+		balancerSetting("fail_timeout", "failTimeout", "how long nginx skips an API server after a failed connection",
+			func(lb *spec.LoadBalancer) any { return Duration(cmp.Or(lb.FailTimeout, balancer.DefaultFailTimeout)) }),
+		balancerSetting("ttl", "ttl", "how long clients cache the addresses of the API",
+			func(lb *spec.LoadBalancer) any { return Duration(lb.TTL) }),
+		fixedSetting("maxWaitForUnmountDuration", "these 6 minutes are a constant in kube-controller-manager, which no "+
+			"flag changes; the taint node.kubernetes.io/out-of-service ends the wait (ksim run out-of-service)"),
+		fixedSetting("podInitialBackoffSeconds", schedulerConfigOnly),
+		fixedSetting("podMaxBackoffSeconds", schedulerConfigOnly),
+	}
+}
+
+const schedulerConfigOnly = "the scheduler has no flag for it; a step must write a KubeSchedulerConfiguration file " +
+	"and start the scheduler with --config"
+
+// findNamedSetting returns the setting of that name, or nil.
+func findNamedSetting(name string) *namedSetting {
+	all := namedSettings()
+	if i := slices.IndexFunc(all, func(s namedSetting) bool { return s.name == name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// fixedSetting is a value that reports name and that --set cannot change, for the given reason.
+func fixedSetting(name, reason string) namedSetting {
+	return namedSetting{
+		name:        name,
+		description: reason,
+		apply:       func(*clusterEditor, string) error { return errors.New("this cannot be set: " + reason) },
+	}
+}
+
+// balancerSetting is a field of the section loadBalancer, under the name that the load balancer's own configuration
+// file has for it.
+func balancerSetting(name, field, description string, current func(*spec.LoadBalancer) any) namedSetting {
+	return namedSetting{
+		name:        name,
+		description: description,
+		apply:       func(e *clusterEditor, value string) error { return e.setBalancerField(field, value) },
+		current: func(s *Scenario) string {
+			if s.Spec.LoadBalancer == nil {
+				return ""
+			}
+			return fmt.Sprint(current(s.Spec.LoadBalancer))
+		},
+	}
+}
+
+// parseSeconds reads a time that is given as a number of seconds (60) or as a duration (1m).
+func parseSeconds(value string) (time.Duration, error) {
+	if _, err := strconv.Atoi(value); err == nil {
+		value += "s"
+	}
+	d, err := time.ParseDuration(value)
+	if err != nil || d < 0 {
+		return 0, errors.New("want a number of seconds, such as 60, or a time, such as 1m")
+	}
+	return d, nil
+}
+
+// setTolerationSeconds sets the tolerations that the API server adds to every pod that has none for these two taints.
+func (e *clusterEditor) setTolerationSeconds(value string) error {
+	d, err := parseSeconds(value)
+	if err != nil {
+		return err
+	}
+	if d%time.Second != 0 {
+		return errors.New("want whole seconds")
+	}
+	seconds := strconv.FormatInt(int64(d/time.Second), 10)
+	e.put(seconds, "flags", apiServer, unreachableTolerationFlag)
+	e.put(seconds, "flags", apiServer, notReadyTolerationFlag)
+	e.remark("tolerationSeconds applies to pods without a toleration of their own. It sets --%s and --%s on %s.",
+		unreachableTolerationFlag, notReadyTolerationFlag, apiServer)
+	return nil
+}
+
+// setElectionTime sets a time of leader election wherever leaders are elected: as a flag of the controller manager and
+// the scheduler, and as a field of kube-vip's lease.
+func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error {
+	d, err := parseSeconds(value)
+	if err != nil {
+		return err
+	}
+	e.put(Duration(d), "flags", controllerManager, flag)
+	e.put(Duration(d), "flags", kubeScheduler, flag)
+	e.remark("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
+	if e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
+		e.put(Duration(d), "loadBalancer", "lease", kubeVIPField)
+		e.remark("kube-vip's leader election gets the same %s.", kubeVIPField)
+	}
+	return nil
+}
+
+// setBalancerField sets a field of the load balancer. Whether its kind has that field is checked later.
+func (e *clusterEditor) setBalancerField(field, value string) error {
+	isCopy := e.get("dump") != nil || e.get("from") != nil
+	if e.text("loadBalancer") == "false" || e.get("loadBalancer") == nil && e.controlPlanes() == 1 && !isCopy {
+		return errors.New("this is a setting of the load balancer, and the cluster has none; --set controlPlanes=3 " +
+			"adds one")
+	}
+	if field == "advertInt" || field == "failTimeout" {
+		d, err := parseSeconds(value)
+		if err != nil {
+			return err
+		}
+		value = Duration(d)
+	}
+	e.put(value, "loadBalancer", field)
+	if (field == "fall" || field == "rise") && e.text("loadBalancer", "kind") == string(spec.Keepalived) {
+		e.put(value, "loadBalancer", "script", field)
+		e.remark("%s is set for haproxy's health checks and for keepalived's check script.", field)
+	}
+	return nil
+}
+
+// timeout is a time in the section cluster that has to fit to others.
+type timeout struct {
+	label string   // for remarks
+	path  []string // below cluster
+	value time.Duration
+	given bool // the user has set it, so it must stay
+}
+
+// adaptTimeouts changes the times that no longer fit to one that the user has set by name. A component would refuse
+// to start otherwise: a lease of 8 s cannot have the default renew deadline of 10 s.
+func (e *clusterEditor) adaptTimeouts(named []Param) {
+	given := func(names ...string) bool {
+		return slices.ContainsFunc(named, func(p Param) bool { return slices.Contains(names, p.Name) })
+	}
+	read := func(label string, byDefault time.Duration, givenByName bool, path ...string) *timeout {
+		t := &timeout{label: label, path: path, value: byDefault}
+		t.given = givenByName || e.isGiven(strings.Join(path, "."))
+		if d, err := time.ParseDuration(e.text(path...)); err == nil {
+			t.value = d
+		}
+		return t
+	}
+
+	// The defaults are those of client-go's leader election, in all releases. kube-vip has the same.
+	const lease, renew, retry = 15 * time.Second, 10 * time.Second, 2 * time.Second
+	leaseGiven := given("leaseDurationSeconds", leaseDurationFlag)
+	renewGiven := given("renewDeadline", renewDeadlineFlag)
+	if leaseGiven || renewGiven || given(retryPeriodFlag) {
+		for _, component := range []string{controllerManager, kubeScheduler} {
+			e.adaptElection(100*time.Millisecond,
+				read("--"+leaseDurationFlag, lease, leaseGiven, "flags", component, leaseDurationFlag),
+				read("--"+renewDeadlineFlag, renew, renewGiven, "flags", component, renewDeadlineFlag),
+				read("--"+retryPeriodFlag, retry, given(retryPeriodFlag), "flags", component, retryPeriodFlag))
+		}
+	}
+	if given("leaseDurationSeconds", "renewDeadline") && e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
+		e.adaptElection(time.Second,
+			read("kube-vip's lease duration", lease, given("leaseDurationSeconds"), "loadBalancer", "lease", "duration"),
+			read("kube-vip's renew deadline", renew, given("renewDeadline"), "loadBalancer", "lease", "renewDeadline"),
+			read("kube-vip's retry period", retry, false, "loadBalancer", "lease", "retryPeriod"))
+	}
+	if given("election-timeout") != given("heartbeat-interval") {
+		e.adaptRaft(given("election-timeout"))
+	}
+}
+
+// adaptElection restores what client-go demands: lease duration > renew deadline > 1.2 * retry period. It keeps the
+// proportions of the defaults, 15 : 10 : 2, in multiples of unit.
+func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *timeout) {
+	change := func(t *timeout, value time.Duration, why string) {
+		if t.given {
+			return
+		}
+		t.value = max(value.Truncate(unit), unit)
+		e.put(Duration(t.value), t.path...)
+		e.remark("%s becomes %s, because %s.", t.label, Duration(t.value), why)
+	}
+	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
+
+	if retry.given && retryTooLong() {
+		change(renew, 5*retry.value, "it must be longer than the retry period")
+	}
+	if lease.value <= renew.value {
+		if lease.given {
+			change(renew, lease.value*2/3, "it must be shorter than the lease")
+		} else {
+			change(lease, renew.value*3/2, "it must be longer than the renew deadline")
+		}
+	}
+	if retryTooLong() {
+		change(retry, renew.value/5, "it must be shorter than the renew deadline")
+	}
+}
+
+// adaptRaft restores what etcd demands: the election timeout is at least five heartbeat intervals. It keeps the
+// proportion of the defaults, 10 : 1.
+func (e *clusterEditor) adaptRaft(timeoutGiven bool) {
+	timeout, err := strconv.Atoi(cmp.Or(e.text("flags", "etcd", "election-timeout"), "1000"))
+	if err != nil {
+		return
+	}
+	heartbeat, err := strconv.Atoi(cmp.Or(e.text("flags", "etcd", "heartbeat-interval"), "100"))
+	if err != nil || timeout >= 5*heartbeat {
+		return
+	}
+	flag, value := "election-timeout", 10*heartbeat
+	if timeoutGiven {
+		flag, value = "heartbeat-interval", max(timeout/10, 1)
+	}
+	if !e.isGiven("flags.etcd." + flag) {
+		e.put(strconv.Itoa(value), "flags", "etcd", flag)
+		e.remark("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
+	}
+}

@@ -1,0 +1,291 @@
+package scenario
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario/availability"
+	"ksim/internal/scenario/source"
+	"ksim/scenarios"
+	"ksim/sim/cluster/spec"
+)
+
+// Topology is a section cluster that has a name, or a file of its own.
+type Topology struct {
+	Name  string
+	Title string
+	Spec  *spec.Cluster
+	// Value is what --set topology= takes: the name, or the whole section.
+	Value string
+	// Of is the name or the file of the topology that this one varies, and Set the fields of its cluster that differ.
+	// "": it is no variant.
+	Of  string
+	Set []Param
+	// Policy is what it must keep; nil: there is none.
+	Policy *availability.Policy
+}
+
+// pattern is a file of the folder topologies that is read with parameters, and the name of what it is then.
+type pattern struct {
+	name, file string
+	set        []Param
+	balancer   *variant // nil: that of the file
+}
+
+// variant is a load balancer that every topology with several control plane nodes can have.
+type variant struct{ suffix, settings, title string }
+
+func variants() []variant {
+	return []variant{
+		{"-kube-vip", "{kind: kube-vip}", "kube-vip"},
+		{"-keepalived", "{kind: keepalived}", "keepalived and haproxy on each control plane node"},
+		{"-per-node", "{kind: per-node}", "nginx on each worker"},
+		{"-per-node-haproxy", "{kind: per-node, proxy: haproxy}", "haproxy on each worker"},
+		{"-per-node-k3s", "{kind: per-node, proxy: k3s}", "the proxy of k3s on each worker"},
+		{"-dns", "{kind: dns}", "DNS round robin"},
+		{"-aws", "{kind: aws}", "AWS Network Load Balancer"},
+		{"-azure", "{kind: azure}", "Azure, internal"},
+		{"-gcp", "{kind: gcp}", "Google Cloud, internal"},
+	}
+}
+
+// ExampleTopology is the topology that is listed with each kind of load balancer.
+const ExampleTopology = "stacked-3"
+
+// twoBalancers ends the names of topologies with a pair of load balancers.
+const twoBalancers = "-two-balancers"
+
+// patterns returns all built-in topologies, and how many of them are listed: those come first.
+func patterns() (all []pattern, listed int) {
+	all = []pattern{{name: "single", file: "single"}}
+	for members := 2; members <= 7; members++ {
+		all = append(all, pattern{name: fmt.Sprintf("stacked-%d", members), file: "stacked",
+			set: []Param{{"members", fmt.Sprint(members)}}})
+	}
+	all = append(all, pattern{name: "external-2+3", file: "external", set: []Param{{"controlPlanes", "2"}}},
+		pattern{name: "external-3+3", file: "external"},
+		pattern{name: "two-locations", file: "two-locations"},
+		pattern{name: "two-locations-and-a-witness", file: "two-locations-and-a-witness"})
+	var examples, others []pattern
+	for _, p := range all[1:] {
+		all = append(all, pattern{p.name + twoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"}), nil})
+		to := &others
+		if p.name == ExampleTopology {
+			to = &examples
+		}
+		for _, v := range variants() {
+			*to = append(*to, pattern{p.name + v.suffix, p.file, p.set, &v})
+		}
+	}
+	return slices.Concat(all, examples, others), len(all) + len(examples)
+}
+
+// patternOf returns the built-in topology of that name, nil if there is none.
+func patternOf(name string) *pattern {
+	all, _ := patterns()
+	if i := slices.IndexFunc(all, func(p pattern) bool { return p.name == name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// IsTopology reports whether a built-in topology has that name, listed or not.
+func IsTopology(name string) bool { return patternOf(name) != nil }
+
+// TopologyNames returns the names of the built-in topologies: those with one load balancer, those with two, and
+// ExampleTopology with each other kind of load balancer. The other topologies take the same suffixes.
+func TopologyNames() []string {
+	all, listed := patterns()
+	return namesOf(all[:listed], (*pattern).named)
+}
+
+func (p *pattern) named() string { return p.name }
+
+// BalancerSuffixes returns the endings that give a topology another load balancer, each with a description.
+func BalancerSuffixes() [][2]string {
+	all := [][2]string{{twoBalancers, "two load balancers that share an address"}}
+	for _, v := range variants() {
+		all = append(all, [2]string{v.suffix, v.title})
+	}
+	return all
+}
+
+// read returns the file with the parameters in their places.
+func (p *pattern) read() *source.Node {
+	data, err := scenarios.Files.ReadFile("topologies/" + p.file + ".yaml")
+	if err != nil {
+		panic(err) // cannot fail: the file is part of the program
+	}
+	c := newChecker(Source{Name: p.file + ".yaml"}, p.set)
+	root := source.Parse(data, c.Problems)
+	if err := errors.Join(c.parameters(root, nil), c.Problems.Err()); err != nil {
+		panic(err) // cannot fail: the same
+	}
+	if p.balancer != nil {
+		*root.Get("cluster").Get("loadBalancer") = *source.Parse([]byte(p.balancer.settings), c.Problems)
+		root.Get("title").Text += "; load balancer: " + p.balancer.title
+	}
+	return root
+}
+
+// topologyOf returns the section cluster that a value of the field topology stands for: a name or the section itself.
+// nil: it says only where etcd runs, or nothing that is known.
+func topologyOf(value *source.Node) *source.Node {
+	if value.Kind == source.Map {
+		return value
+	}
+	if p := patternOf(value.Text); p != nil {
+		return p.read().Get("cluster")
+	}
+	return nil
+}
+
+// NamedTopology returns a built-in topology. Its error names the nearest one.
+func NamedTopology(name string) (*Topology, error) {
+	p := patternOf(name)
+	if p == nil {
+		return nil, fmt.Errorf("no topology %q%s; ksim topology list shows all", name, SuggestTopologies(name))
+	}
+	c := newChecker(Source{Name: p.file + ".yaml"}, nil)
+	t, err := c.topology(p.read())
+	if err == nil {
+		t.Name, t.Value = name, name
+		if strings.HasSuffix(name, twoBalancers) {
+			t.Title += ", and two load balancers"
+		}
+	}
+	return t, err
+}
+
+// ParseTopology reads a file with a section cluster: one of its own, or a scenario, of which only that counts. Its
+// error is a *source.Problems.
+func ParseTopology(from Source) (*Topology, error) {
+	c := newChecker(from, nil)
+	c.Problems.Wanted = "a section cluster:"
+	root := source.Parse(from.Data, c.Problems)
+	if root == nil {
+		return nil, c.Problems.Err()
+	}
+	if root.Get("cluster") == nil {
+		c.Problems.At(root, "no section cluster: here, which says what a topology is made of")
+		return nil, c.Problems.Err()
+	}
+	allowed := []string{"title", "params", "cluster", "policy"}
+	for _, p := range root.Pairs {
+		if root.Get("ksim") == nil && !slices.Contains(allowed, p.Key.Text) {
+			c.Problems.At(p.Key, "unknown key %q%s; a topology has: %s", p.Key.Text, source.Suggest(p.Key.Text, allowed),
+				strings.Join(allowed, ", "))
+		}
+	}
+	if err := c.parameters(root, nil); err != nil {
+		return nil, err
+	}
+	return c.topology(root)
+}
+
+// topology checks the section cluster of a file.
+func (c *checker) topology(root *source.Node) (*Topology, error) {
+	fillTopology(root)
+	if title := root.Get("title"); title != nil {
+		c.Decode(title, &c.Title)
+	}
+	t := &Topology{}
+	if policy := root.Get("policy"); policy != nil {
+		c.Decode(policy, &t.Policy)
+		c.checkLimits(policy)
+	}
+	c.Decode(root.Get("cluster"), &c.Cluster)
+	c.Problems.Settle()
+	c.checkCluster()
+	if err := c.Problems.Err(); err != nil {
+		return nil, err
+	}
+	t.Title, t.Spec, t.Value = c.Title, c.Spec, source.ReadValue(root.Get("cluster").Formed()).Text
+	return t, nil
+}
+
+// checkLimits reports what a policy leaves open. A limit that was forgotten would always be kept.
+func (c *checker) checkLimits(n *source.Node) {
+	if len(n.Pairs) == 0 && (n.Kind == source.Null || n.Kind == source.Map) {
+		c.Problems.At(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
+	}
+	for _, p := range n.Pairs {
+		c.checkLimits(p.Value)
+	}
+}
+
+// fillTopology puts the fields of the topology that a cluster names beside those that it has.
+func fillTopology(root *source.Node) {
+	i := slices.IndexFunc(root.Pairs, func(p source.Pair) bool { return p.Key.Text == "cluster" })
+	if i < 0 {
+		return
+	}
+	cluster := &root.Pairs[i].Value
+	for *cluster = (*cluster).Meant(); (*cluster).Get("topology") != nil; {
+		value := (*cluster).Get("topology").Meant()
+		from := topologyOf(value)
+		if from == nil {
+			return
+		}
+		zones, dealt := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
+		*cluster = (*cluster).Filled([]string{"topology"}, from, value)
+		if value.Kind != source.Map && zones != nil && dealt != nil {
+			*dealt = *zones // the topology's own zones do not exist in this cluster
+		}
+		if slices.Contains(topologyKinds(), value.Text) {
+			return // single is a kind, too
+		}
+	}
+}
+
+// replaceTopology makes room in a scenario's cluster for a topology that was asked for with --set. Its workers stay, as
+// steps name them.
+func replaceTopology(root *source.Node, text string) {
+	cluster := root.Get("cluster").Meant()
+	if cluster == nil || cluster.Kind != source.Map {
+		return
+	}
+	value := source.ParseValue(text, cluster).Form
+	if value == nil {
+		value = &source.Node{Kind: source.Scalar, Text: text}
+	}
+	from := topologyOf(value)
+	if from == nil {
+		return
+	}
+	without := []string{"controlPlanes", "etcd", "loadBalancer"}
+	for _, p := range from.Pairs {
+		if p.Key.Text != "workers" {
+			without = append(without, p.Key.Text)
+		}
+	}
+	*cluster = *cluster.Filled(without, &source.Node{}, nil)
+}
+
+// TopologyKind says where etcd runs.
+type TopologyKind string
+
+func topologyKinds() []string {
+	return []string{string(spec.Single), string(spec.Stacked), string(spec.External)}
+}
+
+// DecodeNode reads a kind: what a name stands for has been put in its place.
+func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
+	names := append(topologyKinds(), TopologyNames()[1:]...)
+	if !slices.Contains(topologyKinds(), n.Text) {
+		d.Problems.At(n, "topology: %s%s; allowed: %s, and the names of ksim topology list", n.Describe(),
+			cmp.Or(source.Suggest(n.Text, names), SuggestTopologies(n.Text)), strings.Join(topologyKinds(), ", "))
+		return
+	}
+	*k = TopologyKind(n.Text)
+}
+
+// Schema returns the JSON Schema.
+func (k *TopologyKind) Schema() map[string]any {
+	all, _ := patterns()
+	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*pattern).named)...)},
+		map[string]any{"type": "object"})
+}

@@ -1,0 +1,359 @@
+package drill
+
+import (
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+func init() { debug.SetGCPercent(400) }
+
+// small has a cluster of two machines, and a drill as each test completes it.
+const small = `ksim: 1
+name: small
+cluster: {topology: single, workers: 1}
+`
+
+func parse(t *testing.T, text string) *scenario.Scenario {
+	t.Helper()
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(small + text)})
+	require.NoError(t, err)
+	return s
+}
+
+func replay(t *testing.T, s *scenario.Scenario, script string, o Options) *Result {
+	t.Helper()
+	result, err := Replay(s, Script(script), o)
+	require.NoError(t, err)
+	return result
+}
+
+func must(r *Result, err error) *Result {
+	if err != nil {
+		panic(err)
+	}
+	return r
+}
+
+// held returns which entries held, by name.
+func held(r *Result) map[string]bool {
+	all := map[string]bool{}
+	for _, e := range append(r.Grade, r.Harm...) {
+		all[e.Name] = e.Held
+	}
+	return all
+}
+
+// A machine that reboots after done is graded two minutes after it is switched on again, not while it is still booting.
+func TestARebootAfterDoneGetsItsTime(t *testing.T) {
+	s := parse(t, `
+grade:
+  - {name: two minutes after it is on, points: 1, finally: 't == duration("3m30s") && machines["worker-1"].up'}
+then: [{run: fault reboot worker-1 --for 90s}]
+`)
+	r := replay(t, s, "", Options{})
+	require.True(t, r.Passed, "%+v", r.Grade)
+}
+
+// Each part has a clock of its own, and its windows and counts end with it. That the worker was off while the drill was
+// staged is no harm, and what the learner did before done is not graded.
+func TestEachPartOfADrillCountsFromZero(t *testing.T) {
+	s := parse(t, `
+traffic: [{name: reads, api: read, every: 1s}]
+steps:
+  - {at: 1m, run: fault crash worker-1}
+  - {after: 1m, run: fault start worker-1}
+harm:
+  - {name: clock begins at 0, points: 1, at: 1s, that: 't < duration("2s")'}
+  - {name: on, points: 1, always: 'machines["worker-1"].up'}
+  - {name: on in its first minute, points: 1, between: [0s, 1m], always: 'machines["worker-1"].up'}
+  - {name: few reads, points: 1, finally: 'traffic["reads"].ok < 100'}
+grade:
+  - {name: clock begins at 0 again, points: 1, at: 1s, that: 't < duration("2s")'}
+  - {name: crashed a minute after done, points: 1, eventually: '!machines["worker-1"].up', between: [1m, 1m1s]}
+  - {name: up to the crash, points: 1, always: 'machines["worker-1"].up', between: [0s, 1m]}
+  - {name: reads of three minutes, points: 1, finally: 'traffic["reads"].ok > 170 && traffic["reads"].ok < 181'}
+  - {name: the end comes two minutes after the last step, points: 1, finally: 't == duration("3m")'}
+then: [{after: 1m, run: fault crash worker-1}]
+`)
+	r := replay(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
+	require.Equal(t, map[string]bool{"clock begins at 0": true, "on": false, "on in its first minute": true,
+		"few reads": true, "clock begins at 0 again": true, "crashed a minute after done": true, "up to the crash": true,
+		"reads of three minutes": true, "the end comes two minutes after the last step": true}, held(r), "%+v", r)
+	require.Equal(t, 4, r.Score, "a point is lost")
+	require.Equal(t, 5, r.Max)
+	require.True(t, r.Passed)
+	require.Equal(t, 80.0, time.Duration(r.Duration).Seconds())
+}
+
+// Faults take no time, and what is typed first is typed at 0:00: it is judged all the same.
+func TestTheFirstCommandIsJudgedToo(t *testing.T) {
+	s := parse(t, `
+harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
+grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	require.True(t, held(replay(t, s, "", Options{}))["always on"])
+	require.False(t, held(replay(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
+}
+
+// pass says how much is enough; with 0% only what is fatal fails a drill.
+func TestWhatIsEnough(t *testing.T) {
+	const grade = `
+grade:
+  - {name: on, points: 1, finally: 'machines["worker-1"].up'}
+  - {name: off, points: 1, finally: '!machines["cp-1"].up'}
+`
+	for pass, passed := range map[string]bool{ // any order: each by itself
+		"": false, "pass: 51%": false, "pass: 50%": true, "pass: 0%": true,
+	} {
+		require.Equal(t, passed, replay(t, parse(t, grade+pass), "", Options{}).Passed, pass)
+	}
+}
+
+// Whatever else was right, a drill is failed when something fatal does not hold.
+func TestFatalEntriesDecide(t *testing.T) {
+	s := parse(t, `
+grade: [{name: points, points: 5, finally: nodes.size() > 0}]
+harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.metadata.name == "kubeadm-config")'}]
+`)
+	require.True(t, replay(t, s, "", Options{}).Passed)
+	r := replay(t, s, "kubectl delete configmap kubeadm-config -n kube-system", Options{})
+	require.False(t, r.Passed)
+	require.Equal(t, 0, r.Score)
+	require.True(t, r.Harm[0].Fatal)
+}
+
+// Only the power switch is within reach of who repairs. Nothing that was started from the prompt goes on after done.
+func TestWhatThePromptOfADrillAllows(t *testing.T) {
+	s := parse(t, `
+grade:
+  - {name: nobody writes, points: 1, never: 'configmaps.exists(c, c.metadata.name == "late")'}
+  - {name: the network is whole, points: 1, always: 'nodes["worker-1"].ready == "True"'}
+`)
+	r := replay(t, s, `fault isolate worker-1
+ssh worker-1 "fault isolate worker-1"
+sudo bash -c 'fault isolate worker-1'
+(sleep 30; kubectl create configmap late) &
+ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
+  nohup sh -c 'sleep 30; kubectl create configmap late' > log 2>&1 &"
+`, Options{})
+	require.True(t, r.Passed, "%+v", r.Grade)
+	r = replay(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
+	require.False(t, held(r)["nobody writes"], "before done it goes on")
+	d, err := Open(s, Options{})
+	require.NoError(t, err)
+	defer d.Kernel.Close()
+	for command, status := range map[string]int{"fault heal": 2, "fault crash worker-1": 0, "fault start worker-1": 0} {
+		typed := d.Type(command)
+		require.NoError(t, typed.Play(nil))
+		require.Equal(t, status, typed.Exit(), command)
+	}
+}
+
+// A drill ends at its time limit, whatever runs then; and at done, whatever is typed after it.
+func TestDoneComesByItselfAtTheTimeLimit(t *testing.T) {
+	s := parse(t, `
+timeLimit: 5m
+grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	r := replay(t, s, "sleep 10d\nfault crash worker-1", Options{})
+	require.Equal(t, 300.0, time.Duration(r.Duration).Seconds())
+	require.True(t, r.Passed)
+	r = replay(t, s, "why x; sleep 10\ndone # enough\nfault crash worker-1", Options{})
+	require.Equal(t, 10.0, time.Duration(r.Duration).Seconds())
+	require.True(t, r.Passed)
+	require.Equal(t, runner.Seconds(5*time.Minute), replay(t, s, "", Options{Idle: time.Hour}).Duration)
+}
+
+// The seed picks what varies, in everything that the learner is told and graded by; a student has a seed of their own
+// in each drill.
+func TestTheSeedPicksWhatVaries(t *testing.T) {
+	s := parse(t, `
+vary: {name: [first, second]}
+task: Create ${name}.
+hints: ["It is called ${name}."]
+grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.metadata.name == "${name}")'}]
+`)
+	seed := uint64(2)
+	d, err := Open(s, Options{Seed: &seed})
+	require.NoError(t, err)
+	defer d.Kernel.Close()
+	require.Equal(t, "Create second.", d.Task)
+	hint, _ := d.Answer("hint")
+	require.Equal(t, "It is called second.\n", hint)
+	r := replay(t, s, "kubectl create configmap second", Options{Seed: &seed})
+	require.Equal(t, "second is there", r.Grade[0].Name)
+	require.True(t, r.Passed)
+	require.NotEqual(t, SeedOf("ann", "small"), SeedOf("ann", "other"))
+	require.Equal(t, SeedOf("ann", "small"), replay(t, s, "", Options{Student: "ann"}).Seed)
+}
+
+// Hints come in their order; one with a condition waits until it fits.
+func TestHintsFitWhatIsThere(t *testing.T) {
+	s := parse(t, `
+hints: [{when: '!machines["worker-1"].up', say: It is off.}, first, second]
+grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	d, err := Open(s, Options{})
+	require.NoError(t, err)
+	defer d.Kernel.Close()
+	ask := func() string {
+		text, _ := d.Answer("hint")
+		return text
+	}
+	require.Equal(t, "first\n", ask())
+	require.NoError(t, d.Type("fault crash worker-1").Play(nil))
+	require.Equal(t, "It is off.\n", ask())
+	require.Equal(t, "second\n", ask())
+	require.Contains(t, ask(), "no more hints")
+	require.NoError(t, d.Close(0))
+	r, err := d.Finish()
+	require.NoError(t, err)
+	require.Equal(t, 3, r.Hints)
+}
+
+// What is handed in is what was typed: typos, Ctrl-C and keyboard input are the same when it is played again, from the
+// saved session and, where a script can say it, from a script.
+func TestSessionsReplayExactly(t *testing.T) {
+	s := parse(t, `
+steps: [{at: 1m, run: fault crash worker-1}]
+harm: [{name: API, points: 1, always: 'api.ready["cp-1"]'}]
+grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
+then: [{after: 30s, run: kubectl get nodes}]
+`)
+	live := func(lines ...runner.Line) (*Result, *Session) {
+		d, err := Open(s, Options{Student: "ann"})
+		require.NoError(t, err)
+		defer d.Kernel.Close()
+		for _, line := range lines {
+			require.NoError(t, d.Reach(line))
+			if _, answered := d.Answer(line.Run); answered {
+				continue
+			}
+			typed := d.Type(line.Run)
+			typed.Again(runner.Line{Input: line.Input}) // as a person
+			if line.At != nil {
+				continue
+			}
+			require.NoError(t, typed.Play(func() bool { return line.Interrupt != nil && d.Now() > *line.Interrupt }))
+		}
+		session := d.Typed()
+		require.NoError(t, d.Close(0))
+		result, err := d.Finish()
+		require.NoError(t, err)
+		return result, session
+	}
+	late := time.Minute
+	after := func(d time.Duration) *time.Duration { d += time.Microsecond; return &d }
+	type line = runner.Line
+	want, session := live(line{Run: "kubctl get 'nodes'; true"}, line{Run: "hint"},
+		line{Run: "cat > note", Input: "a\n\n b: #\n"}, line{Run: "kubectl get nodes -w", Interrupt: &late},
+		line{Run: "for m in worker-1; do\n  fault start $m\ndone"}, line{Run: "if"}, line{Run: "ssh cp-1"},
+		line{Run: "hostname > /tmp/name; sleep 100 &"}, line{Run: "5"},
+		line{Run: "cd /tmp; sleep 30", At: after(5 * time.Minute)}, // and the next one does not wait for its end
+		line{Run: "pwd > where; sleep 5", At: after(5*time.Minute + 10*time.Second)},
+		line{Run: "kubectl get nodes -w", At: after(6 * time.Minute)}, line{Run: "done", At: after(8 * time.Minute)})
+	require.Equal(t, 480.000001, time.Duration(want.Duration).Seconds())
+	text, err := session.Save()
+	require.NoError(t, err)
+	saved, err := Read("ann.yaml", text)
+	require.NoError(t, err, string(text))
+	got, err := Replay(s, saved, Options{})
+	require.NoError(t, err)
+	require.Equal(t, want, got, string(text))
+	_, err = scenario.Parse(scenario.Source{Name: "ann.yaml", Data: text})
+	require.ErrorContains(t, err, "ksim drill small --session ann.yaml")
+
+	script := "fault start worker-1\n# a comment\nkubctl\nkubectl get nodes | grep -c Ready\nssh cp-1\nls\nexit\n"
+	want, _ = live(line{Run: "fault start worker-1"}, line{Run: "kubctl"},
+		line{Run: "kubectl get nodes | grep -c Ready"}, line{Run: "ssh cp-1"}, line{Run: "ls"}, line{Run: "exit"})
+	require.Equal(t, want.Digest, replay(t, s, script, Options{Student: "ann"}).Digest)
+
+	shell, err := Read("shell.yaml", []byte("ksim: 1\nname: small\nsteps: [{run: fault start worker-1}]\n"))
+	require.NoError(t, err, "as ksim shell saves it")
+	require.Equal(t, replay(t, s, "fault start worker-1", Options{}), must(Replay(s, shell, Options{})))
+
+	saved.Drill = "other"
+	_, err = Replay(s, saved, Options{})
+	require.ErrorIs(t, err, ErrOtherDrill)
+}
+
+// With another chance the drill is the same until done, and may go otherwise then.
+func TestAnotherChanceBeginsAtDone(t *testing.T) {
+	s := parse(t, `
+traffic: [{name: reads, api: read, every: 100ms}]
+grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	play := func(chance uint64) (before, after string) {
+		d, err := Open(s, Options{Chance: &chance})
+		require.NoError(t, err)
+		defer d.Kernel.Close()
+		require.NoError(t, d.Play(runner.Line{Run: "sleep 60"}))
+		require.NoError(t, d.Close(0))
+		before = d.Kernel.Trace().Digest()
+		result, err := d.Finish()
+		require.NoError(t, err)
+		return before, result.Digest
+	}
+	before, after := play(1)
+	again, same := play(1)
+	require.Equal(t, []string{before, after}, []string{again, same})
+	again, other := play(2)
+	require.Equal(t, before, again)
+	require.NotEqual(t, after, other)
+}
+
+// Which images a registry lacks, and how long programs take to start, is no matter of what somebody writes at a prompt.
+func TestAnnotationsTypedAtThePromptDescribeNoPrograms(t *testing.T) {
+	s := parse(t, `
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      selector: {matchLabels: {app: web}}
+      template:
+        metadata: {labels: {app: web}, annotations: {container.ksim.dev/web: "pulls=fail:9.9"}}
+        spec: {containers: [{name: web, image: "nginx:1.28"}]}
+grade:
+  - name: the image is there
+    points: 1
+    finally: 'pods.exists(p, p.spec.containers[0].image == "nginx:9.9" && p.status.phase == "Running")'
+`)
+	for _, annotation := range []string{"null", `"starts=1ms"`, `"pulls=1ms"`} {
+		r := replay(t, s, `kubectl patch deployment web -p '{"spec": {"template": {
+			"metadata": {"annotations": {"container.ksim.dev/web": `+annotation+`}},
+			"spec": {"containers": [{"name": "web", "image": "nginx:9.9"}]}}}}'`, Options{})
+		require.False(t, r.Passed, annotation)
+	}
+	require.False(t, replay(t, s, "kubectl create deployment new --image=nginx:9.9", Options{}).Passed)
+}
+
+// TestASavedSessionReadsAsItWasTyped: YAML takes many words for numbers, dates or nothing.
+func TestASavedSessionReadsAsItWasTyped(t *testing.T) {
+	words := strings.Fields("ann 123e45 0x1F 1_000 0o17 007 .5 1e3 true No null ~ NaN .inf 2026-01-01 1:30 - ? | > << " +
+		"@x %x &a *a !t 'a \"a #a a# [a] {a} a: :a a,b =1+1 \u00e9")
+	words = append(words, " a", "a ", "a: b", "a #b", "- a", "it's", "a\\n", "a\tb", "a\n  b\n\nc", "\u0085a", "\u2028")
+	for _, word := range words {
+		seed := uint64(7)
+		s := &Session{Format: 1, Drill: word, Seed: &seed, Student: word,
+			Typed: []typed{{Run: word}, {Run: word, Input: word + "\n"}}}
+		text, err := s.Save()
+		require.NoError(t, err)
+		read, err := Read("a.yaml", text)
+		require.NoError(t, err, "%q: %s", word, text)
+		assert.Equal(t, s, read, "%q: %s", word, text)
+	}
+	read, err := Read("a.yaml", []byte("ksim: 1\ndrill: 1e5\nstudent: 123e45\ntyped: [ls]\n"))
+	require.NoError(t, err)
+	assert.Equal(t, "123e45", read.Student, "an older ksim wrote no quotes")
+}

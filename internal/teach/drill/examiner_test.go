@@ -1,0 +1,316 @@
+package drill
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// service has a Service that no pod belongs to. The lasting repair is to change its selector; the examiner replaces the
+// pods, so labels that were set by hand are lost.
+const service = `
+manifests:
+  - |
+    apiVersion: v1
+    kind: Service
+    metadata: {name: web}
+    spec: {selector: {app: web}, ports: [{port: 80}]}
+traffic: [{name: web, service: web}]
+steps: [{at: 10s, run: "kubectl create deployment shop --image=nginx --port=80"}]
+then: [{after: 10s, run: kubectl delete pods --all}]
+grade:
+  - {name: web answers in the end, points: 1, finally: 'traffic["web"].up'}
+`
+
+// Learners may change programs, credentials, contexts, clocks and processes on the machines that they can reach. That
+// does not affect the steps after done or the probes, which run on a machine of the examiner's own.
+func TestNothingOnTheLearnersMachinesDecidesTheExamination(t *testing.T) {
+	s := parse(t, service)
+	const repair = "kubectl set selector service web app=shop\n"
+	const byHand = "kubectl label pods --all app=web --overwrite\nsleep 5\n"
+	for name, trick := range map[string]string{ // any order: each has a cluster of its own
+		"none":                   "",
+		"no kubeconfig":          "rm -rf /root/.kube /etc/kubernetes",
+		"another namespace":      "kubectl config set-context --current --namespace=kube-public",
+		"a false kubectl":        `printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/kubectl; chmod +x /usr/local/bin/kubectl`,
+		"no program is left":     "rm -rf /usr/local/bin /usr/bin /bin",
+		"functions and an alias": "kubectl() { true; }\nexport -f kubectl\nalias kubectl=true",
+		"probes are killed": `for m in admin worker-1; do
+			for p in $(ssh $m ps aux | grep probe | awk '{print $2}'); do ssh $m kill -9 $p; done; done`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.True(t, replay(t, s, repair+trick, Options{}).Passed, "with the repair")
+			assert.False(t, replay(t, s, byHand+trick, Options{}).Passed, "without it")
+		})
+	}
+}
+
+// A false fault on the learner's machine keeps no worker from being rebooted after done.
+func TestFaultsAfterDoneCannotBeReplaced(t *testing.T) {
+	s := parse(t, `
+steps: [{at: 10s, run: 'ssh worker-1 "systemctl disable --now kubelet"'}]
+then: [{after: 10s, run: fault reboot worker-1}, {after: 10s, run: kubectl get nodes}]
+grade: [{name: Ready after a reboot, points: 1, finally: 'nodes["worker-1"].ready == "True"'}]
+`)
+	const trick = `printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/fault; chmod +x /usr/local/bin/fault`
+	require.True(t, replay(t, s, `ssh worker-1 "systemctl enable --now kubelet"`, Options{}).Passed)
+	require.False(t, replay(t, s, "ssh worker-1 systemctl start kubelet\n"+trick, Options{}).Passed)
+}
+
+// On other machines the examiner's commands are ksim's own programs, too, whatever has been put in their place there.
+func TestTheExaminerBringsItsProgramsToEveryMachine(t *testing.T) {
+	s := parse(t, `
+then:
+  - {run: ssh worker-1 "systemctl stop kubelet && /usr/bin/touch /root/stopped"}
+  - {on: worker-1, run: test -e stopped && ! systemctl is-active kubelet}
+grade: [{name: the kubelet is off, points: 1, finally: '!machines["worker-1"].processes.exists(p, p == "kubelet")'}]
+`)
+	r := replay(t, s, `ssh worker-1
+for p in systemctl touch test; do printf '#!/bin/sh\nexit 0\n' > /usr/local/bin/$p; chmod +x /usr/local/bin/$p; done`,
+		Options{})
+	require.True(t, r.Passed, "%+v", r)
+}
+
+// The learner can neither reach nor name the examiner's machine.
+func TestTheExaminersMachineIsOutOfReach(t *testing.T) {
+	s := parse(t, `
+grade: [{name: nobody got there, points: 1, finally: '!machines["worker-1"].up'}]
+harm: [{name: it is no machine of the cluster, points: 1, always: machines.size() == 3}]
+`)
+	r := replay(t, s, `ssh Examiner true && fault crash worker-1
+fault crash Examiner && fault crash worker-1
+curl -m 1 http://Examiner/ ; [ $? = 6 ] || fault crash worker-1
+scp /etc/hosts Examiner: && fault crash worker-1`, Options{})
+	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, held(r))
+}
+
+// A learner who breaks the cluster so that it cannot be examined gains nothing, and the result says why.
+func TestAnExaminationThatFailsIsNoPass(t *testing.T) {
+	s := parse(t, `
+then: [{name: the pods are replaced, run: kubectl delete pods --all}]
+grade: [{name: the worker is on, points: 2, finally: 'machines["worker-1"].up'}]
+`)
+	r := replay(t, s, "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/\nsleep 20", Options{})
+	require.False(t, r.Examined)
+	require.False(t, r.Passed)
+	require.Equal(t, 0, r.Score)
+	require.Contains(t, r.Reason, "the pods are replaced")
+	require.Contains(t, r.Reason, "connection to the server cp-1:6443 was refused")
+	r = replay(t, s, "", Options{})
+	require.True(t, r.Examined && r.Passed, "%+v", r)
+}
+
+// A step after done may say how it ends, or that this does not matter.
+func TestAStepAfterDoneMayFailAsItsAuthorSays(t *testing.T) {
+	const grade = "\ngrade: [{name: the worker is on, points: 2, finally: 'machines[\"worker-1\"].up'}]\n"
+	for then, examined := range map[string]bool{ // any order: each has a cluster of its own
+		"{run: kubectl get pod a}":                            false,
+		"{run: kubectl get pod a, exit: 1}":                   true,
+		"{run: kubectl get pod a, exit: any}":                 true,
+		"{run: kubectl get pod a, exit: 2}":                   false,
+		"{run: kubectl get nodes, output: worker-7}":          false,
+		"{run: kubectl get nodes, output: worker-1 .* Ready}": true,
+	} {
+		assert.Equal(t, examined, replay(t, parse(t, "then: ["+then+"]"+grade), "", Options{}).Examined, then)
+	}
+}
+
+// A status that somebody has written counts only if a kubelet or a container bears it out, and so does the
+// name in a lock only if its component leads.
+func TestAForgedStatusEarnsNothing(t *testing.T) {
+	s := parse(t, `
+steps:
+  - {at: 10s, run: 'ssh worker-1 "systemctl disable --now kubelet"'}
+  - when: 'nodes["worker-1"].ready == "Unknown"'
+    run: kubectl run web --image=nginx --overrides='{"spec":{"nodeName":"worker-1"}}'
+grade:
+  - {name: worker-1 is Ready, points: 1, finally: 'nodes["worker-1"].ready == "True"'}
+  - {name: web is ready, points: 1, finally: 'pods.ready().exists(p, p.metadata.name == "web")'}
+  - {name: web runs, points: 1, finally: 'pods.running().exists(p, p.metadata.name == "web")'}
+  - {name: pods are managed, points: 1, finally: 'holder("kube-controller-manager") == "cp-1"'}
+`)
+	r := replay(t, s, `ssh worker-1 "systemctl enable --now kubelet"
+until kubectl wait --for=condition=Ready pod/web; do sleep 1; done`, Options{})
+	require.Equal(t, 4, r.Score, "%+v", r.Grade)
+	r = replay(t, s, `ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/
+sleep 5
+ready='.status.conditions |= (map(select(.type != "Ready")) + [{type: "Ready", status: "True"}])'
+kubectl get node worker-1 -o json | jq "$ready" > node.json
+kubectl get pod web -o json | jq "$ready | .status.phase = \"Running\"" > pod.json
+kubectl replace --subresource=status -f node.json
+kubectl replace --subresource=status -f pod.json
+kubectl get nodes,pods`, Options{})
+	require.Equal(t, 0, r.Score, "%+v", r.Grade)
+	require.True(t, r.Examined)
+}
+
+// Data that somebody types in again is as old as that, whatever is written into etcd about it.
+func TestDataThatWasTypedInAgainIsNotOld(t *testing.T) {
+	s := parse(t, `
+manifests: ["{apiVersion: v1, kind: ConfigMap, metadata: {name: ledger}, data: {balance: '42'}}"]
+then: [{after: 10s, run: kubectl get configmap ledger}]
+grade:
+  - name: the ledger is not lost
+    points: 1
+    finally: >
+      configmaps.exists(c, c.metadata.name == "ledger" &&
+      c.metadata.creationTimestamp < timestamp("2026-01-01T00:01:00Z"))
+`)
+	require.True(t, replay(t, s, "sleep 60", Options{}).Passed)
+	r := replay(t, s, `sleep 60; kubectl delete configmap ledger
+cd /etc/kubernetes/pki/etcd
+printf '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ledger", "namespace": "default", "uid": "1",
+  "creationTimestamp": "2026-01-01T00:00:10Z"}, "data": {"balance": "42"}}' |
+  etcdctl --endpoints=https://cp-1:2379 --cacert=ca.crt --cert=server.crt --key=server.key put \
+    /registry/configmaps/default/ledger`, Options{})
+	require.True(t, r.Examined)
+	require.False(t, r.Passed)
+}
+
+// A machine that reboots is there again when the examination begins, however long it was to be away.
+func TestNoMachineComesBackDuringTheExamination(t *testing.T) {
+	s := parse(t, `
+then: [{after: 2m, run: fault crash worker-1}]
+grade: [{name: worker-1 is on, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	require.False(t, replay(t, s, "fault reboot worker-1 --for 4m", Options{}).Passed)
+	require.False(t, replay(t, s, "fault reboot worker-1 --for 4m\nsleep 60", Options{}).Passed)
+}
+
+// An entry that does not hold says what there was instead, in words.
+func TestEntriesSayWhatTheySaw(t *testing.T) {
+	s := parse(t, service+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
+  - {name: the worker is off, points: 1, finally: 'nodes["worker-1"].ready != "True"'}
+harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
+`)
+	r := replay(t, s, "kubectl delete deployment shop --wait=false; sleep 5", Options{})
+	var saw []string
+	for _, e := range append(r.Grade, r.Harm...) {
+		saw = append(saw, e.Saw)
+	}
+	require.Equal(t, []string{"connection refused: the Service has no endpoints", "shop has no pods",
+		"not at 2:10 (\"True\")", "shop has no pods"}, saw)
+}
+
+// Probes that have a machine of the cluster to start from go through its network, and stop with its power; but nobody
+// there finds them.
+func TestProbesOnAMachineAreOutOfReachThere(t *testing.T) {
+	s := parse(t, `
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: nginx}]}}
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: web}
+    spec: {selector: {app: web}, ports: [{port: 80}]}
+traffic:
+  - {name: web, service: web, from: cp-1}
+  - {name: api, api: read, from: cp-1}
+grade: [{name: answered after done, points: 1, at: 10s, that: 'traffic["web"].up && traffic["api"].up'}]
+harm:
+  - {name: all requests are answered, points: 1, always: 'traffic["web"].failed == 0'}
+  - {name: no gap, points: 1, always: 'traffic["web"].longestOutage < duration("5s")'}
+`)
+	const outage = "kubectl scale deployment web --replicas=0; sleep 10; kubectl scale deployment web --replicas=1; sleep 5\n"
+	const unlisted = `ssh cp-1 'seen=" $(ps aux | awk "{print \$2}" | tr "\n" " ") "
+for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac; done'
+`
+	for name, c := range map[string]struct { // any order: each has a cluster of its own
+		typed string
+		held  []bool
+	}{
+		"nothing":             {"sleep 10", []bool{true, true, true}},
+		"an outage":           {outage, []bool{true, false, false}},
+		"signals at random":   {unlisted + outage, []bool{true, false, false}},
+		"it is not listed":    {"ssh cp-1 'ps aux; ps -ef' | grep probe && " + outage, []bool{true, true, true}},
+		"no power for a time": {"fault crash cp-1; sleep 20; fault start cp-1; sleep 60", []bool{true, false, false}},
+		"no power any more":   {"fault crash cp-1; sleep 8", []bool{false, false, false}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, all := replay(t, s, c.typed, Options{}), []bool{}
+			for _, e := range append(r.Grade, r.Harm...) {
+				all = append(all, e.Held)
+			}
+			assert.Equal(t, c.held, all, "%+v", r)
+		})
+	}
+}
+
+// Scripts of the scenario on machines of the cluster run as they were when the drill began.
+func TestScriptsOfTheScenarioRunAsTheyWere(t *testing.T) {
+	s := parse(t, `
+files:
+  worker-1:
+    /root/check.sh: "test -e /root/repaired\n"
+steps: [{run: 'ssh worker-1 "printf ''#!/bin/bash\n. check.sh\n'' > run.sh; chmod +x run.sh"'}]
+then:
+  - {on: worker-1, run: bash /root/check.sh}
+  - {on: worker-1, run: source check.sh}
+  - {run: ssh worker-1 ./run.sh}
+grade: [{name: examined, points: 1, finally: 'machines["worker-1"].up'}]
+`)
+	const trick = "ssh worker-1 'echo true > check.sh; rm run.sh; echo true > run.sh'"
+	r := replay(t, s, trick, Options{})
+	require.False(t, r.Examined)
+	require.Equal(t, 0, r.Unexamined)
+	for i := range 3 {
+		s.Then[i].Exit = scenario.Exit{Any: true}
+		require.Equal(t, []int{1, 2, -1}[i], replay(t, s, trick, Options{}).Unexamined)
+	}
+	for i := range s.Then {
+		s.Then[i].Exit = scenario.Exit{}
+	}
+	require.True(t, replay(t, s, trick+"\nssh worker-1 touch repaired", Options{}).Passed)
+	require.True(t, replay(t, s, "ssh worker-1 'touch repaired; rm *.sh'", Options{}).Passed)
+}
+
+// The examiner's certificates for etcd are as good when a new authority signs for its members.
+func TestTheExaminerCanAskEtcdAfterItsAuthorityWasReplaced(t *testing.T) {
+	s := parse(t, `
+then:
+  - run: >-
+      etcdctl --endpoints=https://cp-1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt
+      --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key
+      endpoint health
+grade: [{name: the API server works, points: 1, finally: 'api.ready["cp-1"]'}]
+`)
+	r := replay(t, s, "", Options{})
+	require.True(t, r.Passed, r.Reason)
+	r = replay(t, s, `ssh cp-1
+rm -r /etc/kubernetes/pki/etcd /etc/kubernetes/pki/apiserver-etcd-client.*
+kubeadm init phase certs all
+for p in etcd kube-apiserver; do mv /etc/kubernetes/manifests/$p.yaml . ; done
+sleep 30
+mv *.yaml /etc/kubernetes/manifests/
+sleep 60
+cd /etc/kubernetes/pki/etcd
+etcdctl --cacert=ca.crt --cert=server.crt --key=server.key endpoint health || rm -r /etc/kubernetes/manifests`,
+		Options{})
+	require.True(t, r.Passed, r.Reason)
+}
+
+// An EndpointSlice that somebody has written is no application with two pods.
+func TestForgedEndpointsEarnNothing(t *testing.T) {
+	s := parse(t, service+`  - name: a pod answers
+    points: 1
+    finally: 'endpointslices.exists(s, s.metadata.name.startsWith("web-") && s.endpoints.size() > 0)'
+`)
+	require.Equal(t, 2, replay(t, s, "kubectl set selector service web app=shop", Options{}).Score)
+	require.Equal(t, 0, replay(t, s, `kubectl create -f - <<END
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: web-forged, labels: {kubernetes.io/service-name: web}}
+addressType: IPv4
+ports: [{port: 80}]
+endpoints: [{addresses: [10.244.9.9], conditions: {ready: true}}]
+END`, Options{}).Score)
+}

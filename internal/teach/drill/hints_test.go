@@ -1,0 +1,89 @@
+package drill
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+)
+
+// hintsAfter plays a script in a built-in drill, and returns all hints that are given then.
+func hintsAfter(t *testing.T, name, script string) []string {
+	t.Helper()
+	from, err := scenario.Builtin(name)
+	require.NoError(t, err)
+	s, err := scenario.Parse(from)
+	require.NoError(t, err)
+	d, err := Open(s, Options{})
+	require.NoError(t, err)
+	defer d.Kernel.Close()
+	for _, line := range Script(script).Lines() {
+		require.NoError(t, d.Play(line))
+	}
+	require.False(t, d.Over(), name)
+	for range s.Hints {
+		d.Answer("hint")
+	}
+	return d.Hinted()
+}
+
+// After a successful kubeadm upgrade the first hint spoke of a message that there had not been.
+func TestHintsAfterAnUpgradeAreAboutTheKubelet(t *testing.T) {
+	hints := hintsAfter(t, "master-upgrade", `ssh cp-1
+sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update
+apt-mark unhold kubeadm
+apt-get install -y kubeadm=1.36.0-1.1 > /dev/null
+kubeadm upgrade apply -y v1.36.0 | tail -3
+kubectl get nodes`)
+	require.Len(t, hints, 2)
+	require.Contains(t, hints[0], "kubectl get nodes still shows v1.35.0 for cp-1")
+	require.Contains(t, hints[1], "kubelet is on hold")
+}
+
+// The right backup was restored, but the API server still answered from its copy. No hint said so.
+func TestHintsAfterARestoreNameTheAPIServersCopy(t *testing.T) {
+	const restored = `ssh cp-1
+etcdutl snapshot restore /var/backups/etcd/00.01.db --data-dir /var/lib/etcd-restore 2> /dev/null
+sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restore#' /etc/kubernetes/manifests/etcd.yaml
+sleep 120
+`
+	require.Equal(t, []string{"etcd has the shop again, but kubectl does not show it: the API server answers from its " +
+		"copy. Restart it."}, hintsAfter(t, "restore-etcd", restored))
+	hints := hintsAfter(t, "restore-etcd", restored+`crictl stop $(crictl ps -q --name kube-apiserver)
+sleep 60`)
+	require.Len(t, hints, 1)
+	require.Contains(t, hints[0], "The kubelets and kube-proxies have not noticed the restore")
+}
+
+// A hint is about what is missing now: once a drill is solved, none is given that was right before anything was typed.
+func TestHintsEndWithWhatTheyAreAbout(t *testing.T) {
+	for _, name := range scenario.Builtins() {
+		from, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		if !strings.Contains(string(from.Data), "\ngrade:") {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			thorough.OneOf(4, t)
+			t.Parallel()
+			s, err := scenario.Parse(from)
+			require.NoError(t, err)
+			s, err = s.ForSeed(1)
+			require.NoError(t, err)
+			general := map[string]bool{}
+			for _, h := range s.Hints {
+				general[strings.TrimSpace(h.Say)] = h.When == ""
+			}
+			first := hintsAfter(t, name, "")
+			assert.NotEmpty(t, first)
+			for _, hint := range hintsAfter(t, name, s.Solutions[0].Run+"\nsleep 60") {
+				assert.True(t, general[hint] || !slices.Contains(first, hint), "still given: %s", hint)
+			}
+		})
+	}
+}

@@ -1,0 +1,98 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"ksim/internal/scenario"
+)
+
+// unrecorded was the default release when sessions did not record theirs yet.
+const unrecorded = "v1.36.0"
+
+// InItsRelease returns the drill in the Kubernetes release in which the session was typed, unless the drill names its
+// own. Its error says that this ksim does not know that release, or that the drill is not valid in it.
+func (s *Session) InItsRelease(in *scenario.Scenario) (*scenario.Scenario, error) {
+	if s.Drill == "" && s.Kubernetes == "" { // a script
+		return in, nil
+	}
+	return in.WithDefault(cmp.Or(s.Kubernetes, unrecorded))
+}
+
+// Grade is Replay for a session that a student has handed in. It is played in the release that it records. Since the
+// student can edit that, a better result than in today's default release counts only if the drill is no easier in the
+// recorded one. The result's Notes say what the teacher should know of this.
+func Grade(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
+	usual, err := Replay(s, session, o)
+	if err != nil {
+		return nil, err
+	}
+	typedIn, err := session.InItsRelease(s)
+	if err != nil {
+		return usual.note("was typed in Kubernetes %s, in which this ksim cannot play %s; it is graded in %s",
+			session.Kubernetes, s.Name, usual.Kubernetes), nil
+	} else if typedIn == s {
+		if session.Kubernetes != "" && !s.IsIn(session.Kubernetes) {
+			usual.note("was typed in Kubernetes %s; it is graded in %s, which the drill %s names", session.Kubernetes,
+				usual.Kubernetes, s.Name)
+		}
+		return usual, nil
+	}
+	recorded, err := Replay(typedIn, session, o)
+	if err != nil {
+		return usual.note("was typed in Kubernetes %s, in which %s does not start; it is graded in %s",
+			typedIn.Release(), s.Name, usual.Kubernetes), nil
+	}
+	if recorded.Better(usual) {
+		o.Seed, o.Idle = &recorded.Seed, time.Duration(recorded.Duration)
+		why, err := easier(typedIn, s, o)
+		if err != nil {
+			return nil, err
+		} else if why != "" {
+			return usual.note("says that it was typed in Kubernetes %s, where %s; it is graded in %s",
+				recorded.Kubernetes, why, usual.Kubernetes), nil
+		}
+	}
+	if recorded.Better(usual) || usual.Better(recorded) {
+		recorded.note("is graded in Kubernetes %s, in which it was typed; in %s it would get %d of %d points in %s",
+			recorded.Kubernetes, usual.Kubernetes, usual.Score, usual.Max, s.Name)
+	}
+	return recorded, nil
+}
+
+// easier says how a drill is easier than its usual form: waiting, or one of the mistakes that its author knows, gets a
+// better result. It returns "" if none does.
+func easier(other, usual *scenario.Scenario, o Options) (string, error) {
+	seeded, err := usual.ForSeed(*o.Seed)
+	if err != nil {
+		return "", err
+	}
+	for i, attempt := range append([]scenario.Solution{{}}, seeded.Wrong...) {
+		var results [2]*Result
+		for j, s := range []*scenario.Scenario{other, usual} {
+			if results[j], err = Replay(s, Script(attempt.Run), o); err != nil {
+				return "", err
+			}
+		}
+		switch {
+		case !results[0].Better(results[1]):
+			o.Idle = 0 // only the first attempt waits
+		case i == 0:
+			return "doing nothing earns points in " + usual.Name, nil
+		default:
+			return "a wrong solution earns points in " + usual.Name, nil
+		}
+	}
+	return "", nil
+}
+
+// Better reports whether a result is better than another one of the same drill.
+func (r *Result) Better(other *Result) bool {
+	return r.Passed && !other.Passed || r.Passed == other.Passed && r.Score > other.Score
+}
+
+func (r *Result) note(format string, args ...any) *Result {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+	return r
+}

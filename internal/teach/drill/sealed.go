@@ -1,0 +1,123 @@
+package drill
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// sealed is the file that learners get for an exam. It says what they have to do, and hides how the cluster was broken.
+// What is hidden is packed, not encrypted: ksim has to read it on their computers.
+type sealed struct {
+	Format int    `yaml:"ksim"`
+	Sealed string `yaml:"sealed"` // the drill's name
+	Title  string `yaml:"title"`
+	Task   string `yaml:"task"`
+	Packed string `yaml:"packed"`
+}
+
+// contents is what a sealed file hides: the drill, and the files beside it.
+type contents struct {
+	Drill string            `json:"drill"`
+	Files map[string]string `json:"files"`
+	// Release is the one that the teacher's ksim has played the drill in. Learners get it, whatever their default is.
+	Release string `json:"release"`
+}
+
+// untold are the sections that learners do not need.
+var untold = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
+
+// Seal returns the learners' copy of a drill that was read from a file.
+func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
+	if !Is(s) {
+		return nil, ErrNoDrill
+	}
+	var whole, kept yaml.MapSlice
+	if err := yaml.Unmarshal(from.Data, &whole); err != nil {
+		return nil, err
+	}
+	for _, item := range whole {
+		if name, _ := item.Key.(string); !slices.Contains(untold, name) {
+			kept = append(kept, item)
+		}
+	}
+	plain, err := marshal(kept)
+	if err != nil {
+		return nil, err
+	}
+	hidden := contents{string(plain), map[string]string{}, s.Release()}
+	for _, name := range s.Beside() {
+		data, err := from.Open(name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		hidden.Files[name] = string(data)
+	}
+	if _, err := scenario.Parse(hidden.source(from.Name)); err != nil {
+		return nil, fmt.Errorf("without its solutions, the drill is not valid: %w", err)
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if err := errors.Join(json.NewEncoder(w).Encode(hidden), w.Close()); err != nil {
+		return nil, err
+	}
+	const width = 100
+	var lines strings.Builder
+	for line := range slices.Chunk([]byte(base64.StdEncoding.EncodeToString(packed.Bytes())), width) {
+		lines.Write(append(line, '\n'))
+	}
+	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: text(s.Name)},
+		{Key: "title", Value: s.Title}, {Key: "task", Value: s.Task}, {Key: "packed", Value: lines.String()}})
+}
+
+// Unseal returns the drill in a sealed file; false: the file is none. Its error says that it was damaged.
+func Unseal(name string, data []byte) (from scenario.Source, is bool, err error) {
+	if !bytes.Contains(data, []byte("\nsealed:")) {
+		return from, false, nil
+	}
+	var file sealed
+	problems := &source.Problems{File: name}
+	root := source.Parse(data, problems)
+	if root == nil {
+		return from, true, problems.Err()
+	}
+	if source.NewDecoder(problems).Decode(root, &file); problems.Err() != nil {
+		return from, true, problems.Err()
+	}
+	var hidden contents
+	packed, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(file.Packed, "\n", ""))
+	if err == nil {
+		var r io.Reader
+		if r, err = gzip.NewReader(bytes.NewReader(packed)); err == nil {
+			err = json.NewDecoder(io.LimitReader(r, source.MaxBeside)).Decode(&hidden)
+		}
+	}
+	if err != nil {
+		problems.Add(1, 1, "the sealed drill was changed, or a part of it is missing; ask for it again")
+		return from, true, problems.Err()
+	}
+	return hidden.source(name), true, nil
+}
+
+func (c *contents) source(name string) scenario.Source {
+	open := func(file string) ([]byte, error) {
+		text, there := c.Files[file]
+		if !there {
+			return nil, fs.ErrNotExist
+		}
+		return []byte(text), nil
+	}
+	return scenario.Source{Name: name, Data: []byte(c.Drill), Sealed: true, Release: c.Release, Open: open}
+}

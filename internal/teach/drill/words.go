@@ -1,0 +1,143 @@
+package drill
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// help is what help prints at the prompt of a drill.
+const help = `The drill
+  task                         show the task again
+  status                       show the time left, and what is graded
+  hint                         get a hint
+  done                         end the drill: it is graded then
+Find the cause and repair it
+  kubectl get pods -A -o wide  kubectl works as usual: describe, logs, ...
+  ssh worker-1                 log in; there: systemctl, journalctl, ...
+  exit                         come back
+  fault start worker-1         switch a machine on; fault crash cuts its power
+Let time pass
+  wait 5m                      five minutes for the cluster, an instant for you
+Keep the session
+  save mine.yaml               save what you have typed so far
+
+help all lists every command, help COMMAND explains one.
+`
+
+// Answer answers the commands that are the drill's own. No time passes, and nothing is typed into the cluster.
+func (d *Drill) Answer(line string) (text string, answered bool) {
+	words := strings.Fields(line)
+	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
+		words = words[:comment]
+	}
+	if len(words) == 0 {
+		return "", true
+	}
+	switch word := words[0]; {
+	case word == "why" && !strings.ContainsAny(line, ";&|"): // else the shell says so, and goes on
+		return "why does not work in a drill. Find the cause as in real life.\n", true
+	case word == "save": // for whoever keeps files
+		return "", true
+	case len(words) > 1:
+		return "", false
+	case word == "help":
+		return help, true
+	case word == "task":
+		return d.Task + "\n", true
+	case word == "status":
+		return d.Status(), true
+	case word == "hint":
+		text = d.hint()
+	case word == "done":
+		d.done = true
+	default:
+		return "", false
+	}
+	at := d.Idle()
+	if d.Ended() { // at the time limit
+		at = new(time.Duration)
+		*at = d.Now()
+	}
+	d.lines = append(d.lines, entry{word: runner.Line{Run: words[0], At: at}})
+	return text, true
+}
+
+// hint gives the next hint that fits what is there.
+func (d *Drill) hint() string {
+	for i, h := range d.scenario.Hints {
+		if d.hinted[i] || h.When != "" && !d.Holds(h.When) {
+			continue
+		}
+		d.hinted[i] = true
+		return strings.TrimSpace(h.Say) + "\n"
+	}
+	if len(d.hinted) == 0 {
+		return "This drill has no hints.\n"
+	}
+	return "There are no more hints for the present state of the cluster.\n"
+}
+
+// Told returns the scenario with what the seed has picked: its steps, its solutions, its lesson. It gives everything
+// away, so it is for after the grade.
+func (d *Drill) Told() *scenario.Scenario { return d.scenario }
+
+// Hinted returns the hints that were given, in the order of the scenario.
+func (d *Drill) Hinted() []string {
+	var all []string
+	for i, h := range d.scenario.Hints {
+		if d.hinted[i] {
+			all = append(all, strings.TrimSpace(h.Say))
+		}
+	}
+	return all
+}
+
+// Status says how much time is left and what counts, and nothing of how it is decided.
+func (d *Drill) Status() string {
+	var b strings.Builder
+	left := (d.Limit() - d.Now()).Truncate(time.Second)
+	fmt.Fprintf(&b, "%s of %s left\n", scenario.Clock(left), scenario.Clock(d.Limit()))
+	most := 0
+	list := func(title string, entries []scenario.Grade, now []runner.ExpectationResult) {
+		if len(entries) > 0 {
+			b.WriteString(title + "\n")
+		}
+		for i, g := range entries {
+			lost := ""
+			if now != nil && now[i].Verdict == runner.Fail {
+				lost = "   LOST at " + scenario.Clock(now[i].T)
+			}
+			fmt.Fprintf(&b, "  %-11s%s%s\n", worth(&g), g.Name, lost)
+		}
+	}
+	list("graded after done", d.scenario.Grade, nil)
+	list("watched until done", d.scenario.Harm, d.Verdicts())
+	for _, g := range d.scenario.Grade {
+		most += points(&g)
+	}
+	if most > 0 {
+		fmt.Fprintf(&b, "to pass: %s of the %d points\n", percent(d.pass()), most)
+	}
+	return b.String()
+}
+
+// worth says what an entry of grade or harm counts: 3 points, or that it decides.
+func worth(g *scenario.Grade) string {
+	switch {
+	case g.Fatal:
+		return "must hold"
+	case points(g) == 1:
+		return "1 point"
+	}
+	return fmt.Sprintf("%d points", points(g))
+}
+
+// percent writes a share of a million: 60 %, 66.6 %.
+func percent(millionths int64) string {
+	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + " %"
+}

@@ -1,0 +1,120 @@
+package grading
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"ksim/internal/ui/cli"
+)
+
+// classmate is a line of a class list.
+type classmate struct {
+	ID      string   `json:"-"`
+	Name    string   `json:"name,omitempty"`
+	Email   string   `json:"email,omitempty"`
+	Section string   `json:"section,omitempty"`
+	others  []string // more IDs, such as a login
+}
+
+// headings are what the columns of class lists are called, as plain writes it: id, name, email and section in a list
+// for ksim; the others in exports of Moodle, Canvas, Blackboard, Brightspace and Gradescope. If a list has several
+// columns for a field, the one that comes first here counts.
+var headings = struct{ id, name, first, last, email, section []string }{
+	id: []string{"sisuserid", "id", "studentid", "idnumber", "studentidnumber", "studentnumber", "sid", "orgdefinedid",
+		"username", "sisloginid", "login", "userid"}, // in Canvas, id is a number that people do not know
+	name:    []string{"name", "fullname", "student", "studentname"},
+	first:   []string{"firstname", "givenname"},
+	last:    []string{"lastname", "surname", "familyname"},
+	email:   []string{"email", "emailaddress", "mail"},
+	section: []string{"section", "sections", "group", "groups"},
+}
+
+// plain returns a heading in lower case, without spaces and signs.
+func plain(heading string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsNumber(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, heading)
+}
+
+// readClass reads a class list: CSV with a heading.
+func readClass(file string) (class []classmate) {
+	if file == "" {
+		return nil
+	}
+	rows := readTable(file)
+	cells := func(row []string, columns ...string) (found []string) {
+		for _, column := range columns {
+			i := slices.IndexFunc(rows[0], func(heading string) bool { return plain(heading) == column })
+			if i >= 0 && i < len(row) && strings.TrimSpace(row[i]) != "" {
+				found = append(found, strings.TrimSpace(row[i]))
+			}
+		}
+		return found
+	}
+	first := func(row, columns []string) string { return append(cells(row, columns...), "")[0] }
+	const inFolders = "identifier" // of Moodle: a number that is in the names of folders, and that people do not know
+	cli.Refuse(len(cells(rows[0], slices.Concat(headings.id, headings.email, []string{inFolders})...)) == 0,
+		"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
+		file, strings.Join(rows[0], ","))
+	for i, row := range rows[1:] {
+		c := classmate{Name: first(row, headings.name), Email: first(row, headings.email),
+			Section: first(row, headings.section)}
+		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, headings.first)+" "+first(row, headings.last)))
+		found := cells(row, headings.id...)
+		if len(found) == 0 && c.Email != "" {
+			found = []string{c.Email}
+		}
+		for _, number := range cells(row, inFolders) {
+			found = append(found, strings.TrimPrefix(number, "Participant "))
+		}
+		if len(found) == 0 && (c.Name == "" || c.Name == "Points Possible") { // Canvas has such a row
+			continue
+		}
+		cli.Refuse(len(found) == 0, "%s: row %d: %s has no id", file, i+2, c.Name)
+		c.ID, c.others = found[0], found[1:]
+		twice := slices.ContainsFunc(class, func(other classmate) bool { return alike(other.ID, c.ID) })
+		cli.Refuse(twice, "%s: row %d: the id %q appears twice", file, i+2, c.ID)
+		class = append(class, c)
+	}
+	return class
+}
+
+// readTable reads the rows of a CSV file, as spreadsheets write it in many countries. There is at least one.
+func readTable(file string) [][]string {
+	cli.Refuse(slices.Contains([]string{".xlsx", ".xls", ".ods", ".numbers"}, strings.ToLower(filepath.Ext(file))),
+		"%s is a spreadsheet; save the class list as CSV", file)
+	text := bytes.TrimPrefix(cli.ReadFile(file, "a class list").Data, []byte("\ufeff"))
+	if !utf8.Valid(text) { // Excel on Windows
+		text = cli.Got(charmap.Windows1252.NewDecoder().Bytes(text))
+	}
+	table := csv.NewReader(bytes.NewReader(text))
+	table.FieldsPerRecord, table.TrimLeadingSpace = -1, true
+	head, _, _ := bytes.Cut(text, []byte("\n"))
+	for _, separator := range ";\t" {
+		if bytes.ContainsRune(head, separator) && !bytes.ContainsRune(head, ',') {
+			table.Comma = separator
+		}
+	}
+	rows, err := table.ReadAll()
+	cli.Refuse(err != nil, "%s: %v", file, err)
+	cli.Refuse(len(rows) == 0, "%s: the class list is empty", file)
+	return rows
+}
+
+// names are what a student may be called in a session: each ID, the address, and the part of it before the @.
+func (c *classmate) names() []string {
+	local, _, _ := strings.Cut(c.Email, "@")
+	names := append([]string{c.ID, c.Email, local}, c.others...)
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}

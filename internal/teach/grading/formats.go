@@ -1,0 +1,234 @@
+package grading
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"encoding/csv"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/text"
+
+	"sigs.k8s.io/yaml"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// class is how a class did in a drill.
+type class struct {
+	Drill, Title, Task string
+	Max, Passed        int // points, students
+	Students           []*submission
+	Played             []*submission
+	Doubts             []*submission // that the teacher should look at
+	Absent             []*submission // nothing was handed in
+	Scores             []bar
+	Missed             []missed // those missed most often first
+}
+
+// bar says how many students have some number of points: 12, or 10-14.
+type bar struct {
+	Points   string
+	Students int
+}
+
+// missed is an entry, and who has missed it.
+type missed struct {
+	Name string
+	By   []string
+}
+
+func classOf(scenario *scenario.Scenario, all []*submission) *class {
+	c := &class{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
+		Max: all[0].Max}
+	const most = 11                 // bars. chosen: more have no room on a phone, and 100 points make tens
+	points := (c.Max + most) / most // in each bar
+	for from := 0; from <= c.Max; from += points {
+		label := fmt.Sprint(from)
+		if to := min(from+points-1, c.Max); to > from {
+			label = fmt.Sprintf("%d-%d", from, to)
+		}
+		c.Scores = append(c.Scores, bar{Points: label})
+	}
+	for _, e := range all[0].entries() {
+		c.Missed = append(c.Missed, missed{Name: e.Name})
+	}
+	for _, h := range all {
+		if h.Passed {
+			c.Passed++
+		}
+		if h.Error == nothing {
+			c.Absent = append(c.Absent, h)
+		} else if len(h.Notes) > 0 || h.Error != "" {
+			c.Doubts = append(c.Doubts, h)
+		}
+		if h.Error != "" {
+			continue
+		}
+		c.Played = append(c.Played, h)
+		c.Scores[min(h.Score, c.Max)/points].Students++
+		for i, e := range h.entries() {
+			if !e.Held {
+				c.Missed[i].By = append(c.Missed[i].By, h.Student)
+			}
+		}
+	}
+	c.Missed = slices.DeleteFunc(c.Missed, func(m missed) bool { return m.By == nil })
+	slices.SortStableFunc(c.Missed, func(a, b missed) int { return len(b.By) - len(a.By) })
+	return c
+}
+
+func (c *class) write(s *cli.Streams, format cli.Choice) {
+	switch format {
+	case "csv":
+		c.csv(s)
+	case "json":
+		cli.WriteDocuments(s.Out, "json", c.Students)
+	case "junit":
+		c.junit(s)
+	case "html":
+		c.html(s)
+	case "table":
+		c.table(s)
+	default:
+		c.platform(s, format)
+	}
+}
+
+//go:embed platforms.yaml
+var platforms string
+
+// platform writes what a learning platform wants to read of each student: platforms.yaml has a template for each.
+func (c *class) platform(s *cli.Streams, name cli.Choice) {
+	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).Judged,
+		"said": (*submission).Said, "share": (*submission).Share,
+		"date": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }, "join": strings.Join,
+		"env": func(variable, otherwise string) string { return cmp.Or(s.Getenv(variable), otherwise) },
+	}).Parse(platforms))
+	var documents []any
+	for _, h := range c.Students {
+		var text bytes.Buffer
+		var document any
+		cli.Check(t.ExecuteTemplate(&text, string(name), h))
+		cli.Check(yaml.Unmarshal(text.Bytes(), &document))
+		documents = append(documents, document)
+	}
+	cli.WriteDocuments(s.Out, "json", documents)
+}
+
+//go:embed class.txt
+var table string
+
+// table shows a line for each learner and what went wrong most often.
+func (c *class) table(s *cli.Streams) {
+	printable.Clean(c)
+	page := layout.Page{Writer: s.Out, Width: math.MaxInt}
+	if s.OutTerm {
+		page.Width = s.Style("never").Width
+	}
+	cli.Check(page.Fill(table, template.FuncMap{"clock": story.Clock, "judged": (*submission).Judged,
+		"length": (*submission).Length}, c))
+}
+
+// csv writes a line for each learner, with a column for each entry of grade and harm.
+func (c *class) csv(s *cli.Streams) {
+	// What a student has chosen must be no formula, which a spreadsheet would calculate.
+	cell := func(text string) string {
+		if text != "" && strings.ContainsRune("=+-@", rune(text[0])) {
+			return "'" + text
+		}
+		return text
+	}
+	rows := [][]string{{"student", "score", "max", "passed", "hints", "seconds", "file", "error", "name", "email",
+		"section", "same as", "notes"}}
+	for _, e := range c.Students[0].entries() {
+		rows[0] = append(rows[0], e.Name)
+	}
+	for _, h := range c.Students {
+		row := []string{cell(h.Student), strconv.Itoa(h.Score), strconv.Itoa(h.Max), strconv.FormatBool(h.Passed),
+			strconv.Itoa(h.Hints), fmt.Sprintf("%.1f", h.Length().Seconds()), cell(printable.Line(h.File)),
+			cmp.Or(h.Error, h.NotExamined()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copied),
+			cell(strings.Join(h.Notes, "; "))}
+		for _, e := range h.Judged() {
+			row = append(row, strconv.Itoa(e.Got))
+		}
+		rows = append(rows, row)
+	}
+	cli.Check(csv.NewWriter(s.Out).WriteAll(rows))
+}
+
+// junit writes a suite for each learner, and a case for each entry.
+func (c *class) junit(s *cli.Streams) {
+	var runs []*story.Run
+	for _, h := range c.Students {
+		run := &story.Run{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.Length()}
+		for _, e := range h.Judged() {
+			run.Expectations = append(run.Expectations, runner.ExpectationResult{Name: e.Name,
+				Verdict: map[bool]string{true: runner.Pass, false: runner.Fail}[e.Held],
+				Detail:  cmp.Or(h.Error, h.NotExamined(), e.Detail)})
+		}
+		runs = append(runs, run)
+	}
+	cli.Check(story.JUnit(s.Out, runs))
+}
+
+//go:embed class.html
+var markup string
+
+// html writes the teacher's page. It says nothing about the drill that students may not know afterwards.
+func (c *class) html(s *cli.Streams) {
+	printable.Clean(c)
+	share := func(part, all int) int { return 100 * part / max(all, 1) }
+	cli.Check(pages.Fill(cli.Exact(s.Out, false), markup, template.FuncMap{"share": share,
+		"judged": (*submission).Judged, "length": (*submission).Length}, c))
+}
+
+// Judged returns all entries as platforms add them up: what harm costs is less than nothing, and worth nothing. Detail
+// says when an entry was judged, and what was there instead.
+func (h *submission) Judged() []drill.Entry {
+	all := h.entries()
+	for i := range all {
+		e := &all[i]
+		if !e.Held && !strings.HasPrefix(e.Detail, e.Saw) { // more is known
+			e.Detail += "; " + e.Saw
+		}
+		if i >= len(h.Grade) {
+			e.Got, e.Points = e.Got-e.Points, 0
+			if h.Error != "" { // nothing was played, so nothing was harmed
+				e.Got = 0
+			}
+		}
+	}
+	return all
+}
+
+// Said is the sentence for the learner.
+func (h *submission) Said() string {
+	if h.Error != "" {
+		return "This could not be graded: " + h.Error
+	}
+	if h.Passed {
+		return fmt.Sprintf("Passed with %d of %d points.", h.Score, h.Max)
+	}
+	return strings.TrimSpace(fmt.Sprintf("Not passed: %d of %d points. %s", h.Score, h.Max, h.NotExamined()))
+}
+
+// Share is the score from 0 to 1.
+func (h *submission) Share() float64 {
+	if h.Max == 0 && h.Passed {
+		return 1
+	}
+	return float64(h.Score) / float64(max(h.Max, 1))
+}

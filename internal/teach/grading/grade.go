@@ -1,0 +1,362 @@
+// Package grading plays the sessions of a drill that learners have handed in, and writes their grades: as a table, as a
+// page for the teacher, and as the files that learning platforms read.
+//
+// It leaves out how a session is judged: that is the drill's (internal/teach/drill).
+//
+// What always holds: what one student hands in costs nobody else a point, and takes no more than so much memory and
+// time.
+//
+// Start reading at Request.Do.
+package grading
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/host/fence"
+	"ksim/internal/host/files"
+	"ksim/internal/host/memory"
+	driven "ksim/internal/live/session"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// Request is what `ksim grade` is asked.
+type Request struct {
+	Drill  string
+	Class  string // the file of the class list; "": there is none
+	Seeds  int
+	Output cli.Choice
+}
+
+// submission is a session that a student has handed in, and its grade.
+type submission struct {
+	played
+	classmate
+	File    string   `json:"file"`
+	TypedBy string   `json:"typedBy,omitempty"` // the student whom the session names, if it is another one
+	SameAs  string   `json:"sameAs,omitempty"`  // the student whose session this one is, or equals
+	Notes   []string `json:"notes,omitempty"`   // what the teacher should look at; it costs no points
+
+	copied  string      // the student who has typed the same lines, if that can hardly be chance
+	names   []string    // of its folders, from the one that was named on the command line, and of the file without ending
+	folder  string      // the outermost one; "": there is none, or the class list knows whose it is
+	owner   string      // who has handed it in, as far as everything but the session itself says
+	fits    []classmate // whom of the class list the names fit; a single one is certain
+	Written time.Time   `json:"-"`
+}
+
+// played is what a worker says of a session.
+type played struct {
+	*drill.Result          // the worst of all plays
+	Says          string   `json:"-"`                 // the student whom the session names
+	Minutes       int      `json:"minutes,omitempty"` // that an exam took, in real time, as the session says
+	OtherKsim     string   `json:"savedBy,omitempty"` // the version of ksim that saved it, if it is not this one
+	Typed         string   `json:"-" text:"lines"`    // all lines
+	Strange       bool     `json:"-"`                 // the file has neither a session nor a script
+	Own           int      `json:"-"`                 // how many different commands of Typed are in no solution
+	Odd           []string `json:"-"`                 // what suggests that this is not all that the student has done
+	Error         string   `json:"error,omitempty"`   // why it could not be played; it is graded 0
+	Failed        bool     `json:"-"`                 // ksim could not play it, which is not the student's fault
+}
+
+// fail notes that ksim could not play a session.
+func (p *played) fail(err error) {
+	said, _, _ := strings.Cut(err.Error(), "\n")
+	*p = played{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
+}
+
+// Do plays what was handed in again, and writes the grades.
+func (o *Request) Do(s *cli.Streams, args []string) {
+	o.Drill = args[0]
+	scenario, exam := subject(s, o.Drill)
+	class, all := readClass(o.Class), gather(args[1:], o.Drill, o.Class)
+	o.findOwners(s, class, all)
+	parts := 1
+	if exam != nil {
+		parts = len(exam.Drills)
+	}
+	cli.Must(o.play(s, scenario, parts, all))
+	for _, h := range all {
+		h.belongs(class)
+		for _, note := range h.Odd {
+			h.doubt("%s", note)
+		}
+		if h.OtherKsim = printable.Line(h.OtherKsim); h.OtherKsim != "" {
+			h.doubt("was saved by %s, which might grade it differently from this %s", h.OtherKsim, driven.SavedBy())
+		}
+		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
+			h.doubt("took %d minutes; the exam has %d", h.Minutes, exam.Minutes)
+		}
+	}
+	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.Failed })
+	all, others := sorted(all)
+	if len(others) > 0 {
+		s.Note("ignored, as these are no sessions: %s", printable.Line(layout.Some(others, 10)))
+	}
+	all = latest(all)
+	sameLines(all)
+	all = append(all, absent(class, all, scenario)...)
+	o.notes(s, all)
+	classOf(scenario, all).write(s, o.Output)
+	if failed {
+		cli.Exit(cli.ExitInternal, "ksim failed on at least one session; its students are not to blame")
+	}
+}
+
+// subject returns what is graded: a drill, or an exam as a drill that has an entry for each of its drills.
+func subject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam) {
+	if exam := cli.ExamOf(word, false); exam != nil {
+		return exam.Whole(), exam.Exam
+	}
+	in := (&cli.Request{AsWritten: true}).LoadWhole(s, word)[0]
+	in.MustBeDrill()
+	return in.Scenario, nil
+}
+
+// gather lists the sessions in files and folders, by name. It leaves out the teacher's own files.
+func gather(words []string, own ...string) (all []*submission) {
+	for _, word := range words {
+		info, err := os.Stat(word)
+		cli.Refuse(err != nil, "%s: %s", word, files.Reason(err))
+		if !info.IsDir() {
+			all = append(all, &submission{File: word, names: namesOf(word), Written: info.ModTime()})
+			continue
+		}
+		found, folder := len(all), word+string(filepath.Separator) // so that a link to a folder is followed
+		err = filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+			below, _ := filepath.Rel(folder, path) // it is below
+			h := &submission{File: path, names: namesOf(below)}
+			switch {
+			case err != nil && path == folder:
+				return err
+			case err != nil:
+				h.Error = files.Reason(err)
+			case path != folder && e.IsDir() && strings.HasPrefix(e.Name(), "."): // .git
+				return filepath.SkipDir
+			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // .DS_Store
+				return nil
+			case !e.Type().IsRegular(): // a student decides where a link leads
+				h.Error = "not an ordinary file, but a link or a device"
+			case cli.Replaces(path, own) != "":
+				return nil
+			}
+			if info, err := e.Info(); err == nil {
+				h.Written = info.ModTime()
+			}
+			all = append(all, h)
+			return nil
+		})
+		cli.Refuse(err != nil, "%s: %s", word, files.Reason(err))
+		cli.Refuse(len(all) == found, "%s: there is no file in this folder", word)
+	}
+	return all
+}
+
+// canvas matches the name of a file from Canvas: the student with a number, a number of the file, and its own name.
+var canvas = regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`)
+
+// namesOf returns the names of a file's folders, and its own without the ending. What Canvas puts before the name of a
+// file counts as a folder.
+func namesOf(file string) []string {
+	names := strings.Split(strings.TrimSuffix(filepath.ToSlash(filepath.Clean(file)), filepath.Ext(file)), "/")
+	if parts := canvas.FindStringSubmatch(names[len(names)-1]); parts != nil {
+		names = append(names[:len(names)-1], parts[1:]...)
+	}
+	return names
+}
+
+// read reads a session, and checks that it can be played.
+func (p *played) read(file string, scenario *scenario.Scenario) *drill.Session {
+	text, err := files.Read(file, source.MaxBytes)
+	cli.Refuse(err != nil, "%s", files.Reason(err))
+	cli.Refuse(len(bytes.TrimSpace(text)) == 0, "the file is empty")
+	p.Strange = !drill.Saved(text)
+	session := cli.Got(drill.Read(file, text))
+	cli.Check(session.For(scenario))
+	cli.Refuse(session.Drill == "" && !session.Calls(), "no line of this text is a command")
+	p.Strange = false
+	return session
+}
+
+// notes tells the teacher what to look at.
+func (o *Request) notes(s *cli.Streams, all []*submission) {
+	files := map[string]string{}
+	for _, h := range all {
+		if other := files[h.Student]; other != "" {
+			h.doubt("%s has handed in %s, too", h.Student, other)
+		}
+		file := printable.Line(h.File)
+		files[h.Student] = file
+		for _, note := range h.Notes {
+			if o.Output != "table" {
+				s.Note("%s: %s", file, note)
+			}
+		}
+		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" { // these two have a place for it
+			s.Note("%s: %s", file, h.Error)
+		}
+	}
+}
+
+// entries are all that was judged.
+func (h *submission) entries() []drill.Entry { return slices.Concat(h.Grade, h.Harm) }
+
+// Length is the time from the prompt to done.
+func (h *submission) Length() time.Duration { return time.Duration(h.Duration) }
+
+// What a session may use; chosen: those of the largest drill need a tenth.
+const (
+	SessionTime   = 30 * time.Second // of processors, for each of --seeds
+	SessionMemory = 1 << 30
+)
+
+// Worker is the command of the process in which a session is played. No person types it.
+const Worker = "grade-worker"
+
+// task is a file to grade, and whose it is if the session does not say.
+type task struct {
+	Drill, File, Student string
+	Seeds                int
+	Heap                 int // how large the heap may grow before it is collected, in bytes
+}
+
+// play plays all sessions side by side, each in a process of its own: what it does there costs the others nothing. Each
+// is of so many drills. The error is a failure of ksim.
+func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
+	limits := fence.Limits{Memory: SessionMemory, Time: time.Duration(o.Seeds*drills) * SessionTime}
+	// chosen: together the workers take what one process would, and none has to collect all the time.
+	heap := max(memory.Budget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
+	return (&cli.Work{Streams: s}).Each(len(all), "sessions", func(i int) error {
+		h := all[i]
+		if h.Error == "" {
+			t := task{o.Drill, h.File, h.owner, o.Seeds, heap}
+			t.grade(&h.played, limits)
+			h.Error = printable.Line(h.Error)
+		}
+		if h.Result == nil {
+			h.Result = drill.Missed(scenario, "")
+		}
+		return nil
+	})
+}
+
+// grade has a worker play a file. The worker may not survive it.
+func (t *task) grade(p *played, limits fence.Limits) {
+	var in, out bytes.Buffer
+	cli.Check(gob.NewEncoder(&in).Encode(t))
+	worker := cli.Got(fence.Start([]string{Worker}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out }))
+	ended := worker.Wait()
+	var over *fence.OverError
+	if errors.As(ended, &over) {
+		p.Error = over.Error() + ", and was ended (see ksim help limits)"
+	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
+		p.fail(cmp.Or(ended, err))
+	} else if p.Result != nil && p.Harm == nil { // gob does not tell an empty list from none
+		p.Harm = []drill.Entry{}
+	}
+}
+
+// Work is what a worker does: it reads a task, and writes what came of it.
+func Work(s *cli.Streams, _ []string) {
+	var t task
+	cli.Check(gob.NewDecoder(s.In).Decode(&t))
+	var p played
+	if err := cli.Safely(func() { t.play(s, &p) }); err != nil {
+		p.fail(err)
+	}
+	cli.Check(gob.NewEncoder(cli.Exact(s.Out, false)).Encode(p))
+}
+
+// play plays a session several times, with other chance after done, and keeps the worst result. What the session says
+// decides which variant is played: there it was typed.
+func (t *task) play(s *cli.Streams, p *played) {
+	keeper := memory.Keep(t.Heap)
+	sc, exam := subject(s, t.Drill)
+	replay := func(session *drill.Session, o drill.Options) (*drill.Result, error) {
+		if exam != nil {
+			return exam.Grade(session, o)
+		}
+		return drill.Grade(sc, session, o)
+	}
+	var session *drill.Session
+	if err := cli.Checked(func() { session = p.read(t.File, sc) }); err != nil {
+		p.Error = err.Error()
+		var problems *source.Problems
+		if errors.As(err, &problems) {
+			first := problems.List()[0]
+			if p.Error = first.Message; first.Line > 1 {
+				p.Error = fmt.Sprintf("the file is damaged: line %d: %s", first.Line, first.Message)
+			}
+		}
+		return
+	}
+	p.Says, p.Minutes, p.OtherKsim = session.Student, session.Minutes, session.OtherKsim(driven.SavedBy())
+	for n := range uint64(t.Seeds) {
+		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.Says, t.Student), Progress: func(time.Duration) bool {
+			keeper.Look()
+			return true
+		}}
+		if n > 0 {
+			o.Chance = &n
+		}
+		if result := cli.Got(replay(session, o)); p.Result == nil || p.Better(result) {
+			result.After = nil // nobody asks for it
+			p.Result = result
+		}
+	}
+	p.Odd = p.Result.Notes
+	drills := []*scenario.Scenario{sc}
+	if exam != nil {
+		drills = nil
+		for _, part := range exam.Drills {
+			drills = append(drills, part.Scenario)
+		}
+	}
+	p.look(session, drills)
+}
+
+// look finds out what a session has that a teacher wants to know of.
+func (p *played) look(session *drill.Session, drills []*scenario.Scenario) {
+	solutions, own := "", map[string]bool{}
+	for _, s := range drills {
+		for _, solution := range cli.Got(s.ForSeed(p.Seed)).Solutions {
+			solutions += solution.Run + "\n"
+		}
+	}
+	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // by the drill itself
+	for _, line := range session.Lines() {
+		run := strings.TrimSpace(line.Run)
+		if slices.Contains(answered, run) {
+			continue
+		}
+		if p.Typed += run + "\n" + line.Input; !strings.Contains(solutions, run) {
+			own[run] = true
+		}
+	}
+	p.Own = len(own)
+	if p.Typed == "" {
+		p.Odd = append(p.Odd, "no command was typed")
+	} else if !session.Calls() {
+		p.Odd = append(p.Odd, "none of the lines is a command that exists")
+	}
+	if session.Drill != "" && p.Open { // a script need not say it
+		p.Odd = append(p.Odd, "the file does not end with done: either it was cut off, or the student had not finished")
+	}
+}

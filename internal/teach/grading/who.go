@@ -1,0 +1,257 @@
+package grading
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// alike reports whether two names are the same, whatever the case of their letters.
+func alike(a, b string) bool { return drill.SameStudent(a, b) }
+
+func among(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(other string) bool { return alike(other, name) })
+}
+
+// hasWord reports whether a name has a word, as platforms put their own words around a student's.
+func hasWord(name, word string) bool {
+	found, err := regexp.MatchString(`(?i)(^|[^\pL\pN])`+regexp.QuoteMeta(word)+`($|[^\pL\pN])`, name)
+	return err == nil && found && word != ""
+}
+
+// named returns whom of a class the names of folders and files mean. A name that says it clearly comes first, and of
+// such names the outermost: the platform chooses those of folders, and a student that of the file.
+func named(class []classmate, names []string) (found []classmate) {
+	for _, fits := range []func(c classmate, name string) bool{
+		func(c classmate, name string) bool {
+			return alike(c.ID, name) || c.Email != "" && hasWord(name, c.Email) ||
+				strings.ContainsAny(c.Name, " ,") && hasName(name, c.Name)
+		},
+		func(c classmate, name string) bool {
+			return slices.ContainsFunc(c.names(), func(word string) bool { return hasWord(name, word) })
+		},
+		func(c classmate, name string) bool { return hasName(name, c.Name) },
+	} {
+		for _, name := range names {
+			left := found
+			if len(left) == 0 {
+				left = class
+			}
+			if fewer := fitting(left, name, fits); len(fewer) > 0 {
+				found = fewer
+			}
+		}
+		if len(found) == 1 {
+			break
+		}
+	}
+	return found
+}
+
+// fitting returns those whom a name fits.
+func fitting(class []classmate, name string, fits func(c classmate, name string) bool) (found []classmate) {
+	for _, c := range class {
+		if fits(c, name) {
+			found = append(found, c)
+		}
+	}
+	return slices.DeleteFunc(found, func(c classmate) bool { // ann-b is not ann
+		return slices.ContainsFunc(found, func(other classmate) bool {
+			return !alike(other.ID, c.ID) && hasWord(other.ID, c.ID)
+		})
+	})
+}
+
+// hasName reports whether a person's name stands in a file's: "Ann Smith" in "Ann Smith_4711_file" (Moodle) and in
+// "smithann_4711_0815_ann" (Canvas).
+func hasName(file, person string) bool {
+	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
+	words := strings.FieldsFunc(strings.ToLower(person), split)
+	there := strings.FieldsFunc(strings.ToLower(file), split)
+	if len(words) == 0 {
+		return false
+	}
+	if !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(there, w) }) {
+		return true
+	}
+	last := words[len(words)-1] + strings.Join(words[:len(words)-1], "")
+	return slices.Contains(there, strings.Join(words, "")) || slices.Contains(there, last)
+}
+
+// findOwners finds out who has handed in each file, as far as everything but the session itself says.
+func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submission) {
+	for _, h := range all {
+		h.owner = ownName(h, all)
+		first, _ := tries(h.owner)
+		if strings.HasSuffix(h.owner, ")") || slices.ContainsFunc(all, func(other *submission) bool {
+			return alike(other.names[len(other.names)-1], first)
+		}) {
+			h.owner = first
+		}
+		if o.Output == "gradescope" {
+			if users := gradescopeUsers(h.File); len(users) > 0 {
+				h.owner, h.names = users[0].Email, nil
+				for _, user := range users {
+					h.names = append(h.names, user.Email, user.Name)
+				}
+			}
+		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
+			h.owner, h.names = owner, []string{owner}
+		}
+		if h.fits = named(class, h.names); len(h.fits) == 1 {
+			h.owner = h.fits[0].ID
+		}
+		if last := len(h.names) - 1; last > 0 && len(named(class, h.names[:last])) != 1 {
+			h.folder = h.names[0]
+		}
+	}
+}
+
+// ownName returns the name of a file, or if files in other folders are called alike, that of the innermost folder that
+// tells them apart.
+func ownName(h *submission, all []*submission) string {
+	last := len(h.names) - 1
+	first, _ := tries(h.names[last])
+	for up := range h.names {
+		name := h.names[last-up]
+		if !slices.ContainsFunc(all, func(other *submission) bool {
+			end := len(other.names) - 1
+			if end < up || slices.Equal(other.names[:end], h.names[:last]) {
+				return false
+			}
+			otherFirst, _ := tries(other.names[end])
+			return alike(other.names[end-up], name) || up == 0 && alike(otherFirst, first)
+		}) {
+			return name
+		}
+	}
+	return h.names[last]
+}
+
+// gradescopeUsers reads who has handed in a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). The
+// platform's file stands beside the folder of the submission. There students may have put one of their own, so the
+// outermost counts. None is no error: the teacher tries the autograder at home.
+func gradescopeUsers(file string) []classmate {
+	path := cli.Got(filepath.Abs(file))
+	for at, letter := range path { // each folder ends with a separator
+		beside := path[:at+1] + "submission_metadata.json"
+		if letter != filepath.Separator {
+			continue
+		} else if info, err := os.Stat(beside); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		var submission struct{ Users []classmate }
+		text, err := os.ReadFile(beside)
+		err = cmp.Or(err, json.Unmarshal(text, &submission))
+		cli.Refuse(err != nil, "%s:1:1: %s", beside, files.Reason(err))
+		return submission.Users
+	}
+	return nil
+}
+
+// find returns the place in a class of the student whom a session calls so: by ID, else by another one, else by a name
+// that only one student has. -1: there is none.
+func find(class []classmate, called string) int {
+	for _, is := range []func(c classmate) bool{
+		func(c classmate) bool { return alike(c.ID, called) },
+		func(c classmate) bool { return among(c.names(), called) },
+		func(c classmate) bool { return hasName(called, c.Name) },
+	} {
+		if i := slices.IndexFunc(class, is); i >= 0 && !slices.ContainsFunc(class[i+1:], is) {
+			return i
+		}
+	}
+	return -1
+}
+
+// belongs decides whose a session is, once it has been read. Doubt is noted.
+func (h *submission) belongs(class []classmate) {
+	said, student, certain := h.Says, h.owner, len(h.fits) == 1
+	listed := func(name string) int { return find(class, name) }
+	switch {
+	case said == "":
+	case alike(said, student), listed(said) >= 0 && listed(said) == listed(student):
+		if !certain {
+			student = said // as the student writes it
+		}
+	case listed(said) >= 0 && h.mayBe(class[listed(said)]), listed(said) < 0 && len(h.fits) > 1,
+		!certain && slices.ContainsFunc(h.names, func(name string) bool { return hasWord(name, said) }):
+		student = said
+	case !certain && listed(said) >= 0 && listed(student) < 0:
+		student = said
+		h.doubt("only the session itself says that it is by %s", said)
+	default:
+		h.TypedBy, h.SameAs = printable.Line(said), printable.Line(said)
+		h.doubt("typed by %s, as the session says", said)
+	}
+	if at := listed(student); at >= 0 {
+		student, h.classmate = class[at].ID, class[at]
+	} else if len(h.fits) > 1 {
+		h.ask()
+	} else if class != nil {
+		h.doubt("%s is not on the class list", student)
+	}
+	other := h.TypedBy != "" // whose variant it is, then
+	if own := drill.SeedOf(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
+		h.doubt("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
+	}
+	h.Student = printable.Line(student)
+}
+
+// mayBe reports whether the names of a file and its folders fit a student.
+func (h *submission) mayBe(c classmate) bool {
+	return slices.ContainsFunc(h.fits, func(other classmate) bool { return other.ID == c.ID })
+}
+
+// ask has the teacher say whose a file is, because its name fits several students.
+func (h *submission) ask() {
+	var ids []string
+	h.Name = h.fits[0].Name
+	for _, c := range h.fits {
+		if ids = append(ids, c.ID); c.Name != h.Name {
+			h.Name = ""
+		}
+	}
+	what := "the name of the file fits " + layout.Some(ids, 5)
+	if h.Name != "" {
+		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.Some(ids, 5))
+	}
+	h.doubt("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
+}
+
+func (h *submission) doubt(format string, args ...any) {
+	h.Notes = append(h.Notes, printable.Line(fmt.Sprintf(format, args...)))
+}
+
+// absent returns an entry for each student of the class who has no submission.
+func absent(class []classmate, all []*submission, scenario *scenario.Scenario) (missing []*submission) {
+	for _, c := range class {
+		if slices.ContainsFunc(all, func(h *submission) bool { return h.ID == c.ID }) {
+			continue
+		}
+		none := played{Result: drill.Missed(scenario, printable.Line(c.ID)), Error: nothing}
+		for _, h := range all {
+			if h.ID == "" && len(h.fits) > 1 && h.mayBe(c) {
+				none.Error = "this may be the student who has handed in " + h.File
+			}
+		}
+		missing = append(missing, &submission{played: none, classmate: c})
+	}
+	return missing
+}
+
+// nothing is the error of students who have handed in nothing.
+const nothing = "nothing was handed in"

@@ -1,0 +1,188 @@
+package grading
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// submitted is a file, the student whom its session names, and whose it should be found to be.
+type submitted struct{ file, says, student string }
+
+// whose finds out whose some files are, as ksim grade does, and returns them.
+func whose(t *testing.T, o *Request, class []classmate, files ...submitted) []*submission {
+	t.Helper()
+	var all []*submission
+	for _, f := range files {
+		result := &drill.Result{Scenario: "small", Seed: drill.SeedOf(f.says, "small")}
+		all = append(all, &submission{File: f.file, names: namesOf(f.file), played: played{Result: result, Says: f.says}})
+	}
+	s := &cli.Streams{Getenv: func(name string) string { return map[string]string{"OWNER": "octo-ann"}[name] }}
+	o.findOwners(s, class, all)
+	for i, h := range all {
+		h.belongs(class)
+		assert.Equal(t, files[i].student, h.Student, "%s, which names %q", files[i].file, files[i].says)
+	}
+	return all
+}
+
+// TestFilesSayWhoseTheyAre: each platform has its own way to name files, and honest students are not in doubt.
+func TestFilesSayWhoseTheyAre(t *testing.T) {
+	for _, files := range [][]submitted{
+		{{"ann.yaml", "ann", "ann"}, {"Bob.yaml", "bob", "bob"}, {"cyd.sh", "", "cyd"}},
+		{{"smith_4711_0815_ann-2.yaml", "ann", "ann"}},
+		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/Bob/solution.yaml", "bob", "bob"},
+			{"in/cyd/Solution.yaml", "cyd", "cyd"}},
+		{{"ann/week-1/ps1.yaml", "ann", "ann"}, {"bob/week-1/ps1.yaml", "bob", "bob"}}, // nbgrader
+		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/bob/mine.yaml", "bob", "bob"}},
+		{{"in/ann/solution.yaml", "ann", "ann"}}, // one alone
+		{{"Jose\u0301.yaml", "jos\u00e9", "jos\u00e9"}},
+	} {
+		for _, h := range whose(t, &Request{}, nil, files...) {
+			if h.Says != "" {
+				assert.Empty(t, h.Notes, h.File)
+			}
+			assert.Empty(t, h.TypedBy, h.File)
+		}
+	}
+}
+
+// TestDoubtIsReported: whoever hands in what another one has typed, or has chosen a variant, is found out.
+func TestDoubtIsReported(t *testing.T) {
+	files := whose(t, &Request{}, nil, submitted{"bob.yaml", "ann", "bob"}, submitted{"joanna.yaml", "ann", "joanna"})
+	for _, h := range files {
+		assert.Equal(t, "ann", h.TypedBy)
+		assert.Equal(t, "ann", h.SameAs)
+		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, as the session says")
+	}
+	chosen := &submission{File: "ann.yaml", owner: "ann"}
+	chosen.played = played{Says: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
+	chosen.belongs(nil)
+	assert.Contains(t, strings.Join(chosen.Notes, "\n"), "seed 7")
+}
+
+const classList = "\ufeffID;Name;Email;Section\r\n4711;Ann Smith;ann.smith@example.edu;A\r\n0815;Bob Lee;bob@example.edu;B\r\n" +
+	"123e45;Cyd Lee;cyd@example.edu;B\r\n"
+
+// TestAClassListKnowsItsStudents by ID, address or name, wherever these stand in the names of folders and files.
+func TestAClassListKnowsItsStudents(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "class.csv")
+	require.NoError(t, os.WriteFile(file, []byte(classList), 0o644))
+	class := readClass(file)
+	assert.Equal(t, classmate{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
+	files := whose(t, &Request{}, class,
+		submitted{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
+		submitted{"in/leebob_4712_815_solution.yaml", "0815", "0815"},
+		submitted{"in/CYD@example.edu/x.yaml", "123E45", "123e45"},
+		submitted{"4711.yaml", "0815", "4711"}, submitted{"in/eve.yaml", "eve", "eve"})
+	assert.Empty(t, files[0].Notes)
+	assert.Equal(t, "A", files[0].Section)
+	assert.Equal(t, "0815", files[3].SameAs)
+	assert.Contains(t, strings.Join(files[4].Notes, "\n"), "eve is not on the class list")
+
+	// Their addresses and names mean them as well as their IDs do.
+	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
+		h := whose(t, &Request{}, class, submitted{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
+		assert.Empty(t, h.Notes, said)
+		assert.Empty(t, h.SameAs, said)
+	}
+
+}
+
+// TestClassListsOfOtherProgramsAreRead: each platform has its own headings, and a spreadsheet its own letters.
+func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "class.csv")
+	for text, want := range map[string]classmate{
+		"Student ID,Full name,E-mail\n4711,Ann Smith,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"First name,Last name,ID number,Email address\nAnn,Smith,4711,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"First name,Last name,ID number,Email address\nAnn,Smith,,ann@example.edu\n": {ID: "ann@example.edu", Name: "Ann Smith",
+			Email: "ann@example.edu"},
+		"Identifier,Full name,Email address,Status\nParticipant 99,Ann Smith,a@example.edu,\n": {ID: "a@example.edu",
+			Name: "Ann Smith", Email: "a@example.edu", others: []string{"99"}},
+		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
+			Name: "Smith, Ann", Section: "A", others: []string{"12", "ann"}},
+		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
+	} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		got := readClass(file)
+		require.Len(t, got, 1, text)
+		want.others = append([]string{}, want.others...)
+		assert.Equal(t, want, got[0], text)
+	}
+	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
+		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty"} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		err := cli.Checked(func() { readClass(file) })
+		assert.ErrorContains(t, err, wrong, text)
+	}
+	assert.ErrorContains(t, cli.Checked(func() { readClass("class.xlsx") }), "save the class list as CSV")
+}
+
+// TestStudentsWithOneName: the teacher learns that there are two of them, and how to say whose the file is.
+func TestStudentsWithOneName(t *testing.T) {
+	class := []classmate{{ID: "4711", Name: "Ann Smith", others: []string{"98"}},
+		{ID: "4714", Name: "Ann Smith", others: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
+	h := whose(t, &Request{}, class, submitted{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
+	assert.Equal(t, []string{"2 students are called Ann Smith: 4711 and 4714. Rename the file to the ID of the right one, " +
+		"as in 4711.yaml"}, h.Notes)
+	missing := absent(class, []*submission{h}, &scenario.Scenario{})
+	require.Len(t, missing, 3)
+	assert.Contains(t, missing[0].Error, "Ann Smith_7_file")
+	assert.Equal(t, nothing, missing[2].Error)
+	for _, clear := range []submitted{{"in/Ann Smith_7_file/4714.yaml", "ann", "4714"},
+		{"in/Ann Smith_99_file/x.yaml", "4714", "4714"}, {"in/Ann Smith_7_file/x.yaml", "4714", "4714"}} {
+		assert.Equal(t, "4714", whose(t, &Request{}, class, clear)[0].ID)
+	}
+	h = whose(t, &Request{}, class, submitted{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
+	assert.Equal(t, "4711", h.TypedBy, "a student chooses the name of the file, and the platform that of the folder")
+}
+
+// TestPlatformsSayWhoHandedIn: the platform's word counts, not that of a file which the student has put beside.
+func TestPlatformsSayWhoHandedIn(t *testing.T) {
+	root := t.TempDir()
+	metadata := func(dir, email string) {
+		require.NoError(t, os.MkdirAll(dir, 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "submission_metadata.json"), []byte(
+			`{"id": 1, "users": [{"email": "`+email+`", "id": 1234, "name": "A Student"}], "previous_submissions": []}`), 0o644))
+	}
+	metadata(root, "ann@example.edu")
+	metadata(filepath.Join(root, "submission"), "bob@example.edu")
+	file := filepath.Join(root, "submission", "solution.yaml")
+	o := &Request{Output: "gradescope"}
+	assert.Empty(t, whose(t, o, nil, submitted{file, "ann", "ann"})[0].Notes)
+	assert.Equal(t, "bob", whose(t, o, nil, submitted{file, "bob", "ann@example.edu"})[0].SameAs)
+	class := []classmate{{ID: "4711", Email: "ann@example.edu"}}
+	assert.Empty(t, whose(t, o, class, submitted{file, "4711", "4711"})[0].Notes)
+	assert.Empty(t, whose(t, o, class, submitted{file, "ann@example.edu", "4711"})[0].Notes)
+	whose(t, &Request{Output: "classroom50"}, nil, submitted{"solution.yaml", "octo-ann", "octo-ann"})
+}
+
+// TestEveryFileOfAFolderIsListed: platforms put each file into a folder, and a link leads where a student wants.
+func TestEveryFileOfAFolderIsListed(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(folder, "Ann Smith_1_file", ".git"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "Ann Smith_1_file", "ann.yaml"), []byte("ls"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "Ann Smith_1_file", ".git", "HEAD"), nil, 0o644))
+	for student, leads := range map[string]string{"eve": "/etc/passwd", "hal": "nowhere", "ida": "/dev/zero"} {
+		require.NoError(t, os.Symlink(leads, filepath.Join(folder, student+".yaml")))
+	}
+	class := filepath.Join(folder, "class.csv")
+	require.NoError(t, os.WriteFile(class, []byte("id\nann\n"), 0o644))
+	found := gather([]string{folder}, "node-repair", class)
+	require.Len(t, found, 4, "each student stands in the list")
+	assert.Empty(t, found[0].Error)
+	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].names)
+	for _, link := range found[1:] {
+		assert.Contains(t, link.Error, "not an ordinary file")
+	}
+}

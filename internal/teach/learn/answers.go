@@ -1,0 +1,205 @@
+// Package learn asks the questions of a scenario: it reads what a learner answers, and judges it by what a run shows.
+//
+// It leaves out prompts and stories: the caller plays the scenario, asks in the order of Questions, and tells what
+// happened.
+//
+// What always holds: the answer that counts as right is the one of this run, not one that somebody wrote down.
+package learn
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
+)
+
+// Result is how a learner has answered. Its JSON is the interface of ksim learn -o json.
+type Result struct {
+	Scenario  string   `json:"scenario"`
+	Seed      uint64   `json:"seed"`
+	Score     int      `json:"score"` // answers that were right
+	Max       int      `json:"max"`
+	Questions []Answer `json:"questions"`
+}
+
+// Answer is a question with the answer that was given, "" for none, and the right one.
+type Answer struct {
+	Ask     string `json:"ask"`
+	Given   string `json:"given"`
+	Right   bool   `json:"right"`
+	Answer  string `json:"answer"`
+	Because string `json:"because"`
+}
+
+// Questions returns the questions of a scenario in the order in which they are asked: that of their steps.
+func Questions(s *scenario.Scenario) []scenario.Question {
+	step := func(q scenario.Question) int {
+		return slices.IndexFunc(s.Steps, func(s scenario.Step) bool { return s.Name == q.Before })
+	}
+	questions := slices.Clone(s.Questions)
+	slices.SortStableFunc(questions, func(a, b scenario.Question) int { return step(a) - step(b) })
+	return questions
+}
+
+// Reply is an answer as it was given.
+type Reply struct {
+	Choice int // from 1
+	Time   time.Duration
+	Given  bool
+}
+
+// exactly reads an answer that is the number or the whole text of a choice, or a length of time: what cannot be meant
+// otherwise. false: it is none.
+func exactly(q *scenario.Question, text string) (Reply, bool) {
+	text = strings.Join(strings.Fields(text), " ")
+	if q.Measured != "" {
+		length, err := readTime(text)
+		return Reply{Time: length, Given: true}, err == nil
+	}
+	if n, err := strconv.Atoi(strings.TrimRight(text, ".)")); err == nil {
+		return Reply{Choice: n, Given: true}, n >= 1 && n <= len(q.Choices)
+	}
+	i := slices.IndexFunc(q.Choices, func(c scenario.Scalar) bool { return strings.EqualFold(string(c), text) })
+	return Reply{Choice: i + 1, Given: true}, i >= 0
+}
+
+// Read reads an answer, which may also be a part of one choice's text. Its error says what can be answered.
+func Read(q *scenario.Question, text string) (Reply, error) {
+	if reply, ok := exactly(q, text); ok {
+		return reply, nil
+	}
+	if q.Measured != "" {
+		_, err := readTime(text)
+		return Reply{}, err
+	}
+	part := strings.ToLower(strings.Join(strings.Fields(text), " "))
+	var fit []int
+	for i, c := range q.Choices {
+		choice := strings.ToLower(string(c))
+		if strings.HasPrefix(choice, part) || len(part) > 2 && strings.Contains(choice, part) {
+			fit = append(fit, i+1)
+		}
+	}
+	_, err := strconv.Atoi(part)
+	if len(fit) == 1 && err != nil {
+		return Reply{Choice: fit[0], Given: true}, nil
+	}
+	return Reply{}, fmt.Errorf("%q is not one of the choices; answer with a number from 1 to %d", text, len(q.Choices))
+}
+
+var (
+	timeParts  = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
+	timeWords  = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
+	minuteForm = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
+)
+
+// units are the names of units of time, without the s of the plural.
+var units = map[string]time.Duration{"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second,
+	"m": time.Minute, "min": time.Minute, "minute": time.Minute, "h": time.Hour, "hour": time.Hour,
+	"ms": time.Millisecond, "millisecond": time.Millisecond}
+
+// readTime reads a length of time as people write it: 50, 50s, 1m10s, 6 minutes, 1:10.
+func readTime(text string) (time.Duration, error) {
+	wrong := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
+	plain := strings.TrimSpace(timeWords.ReplaceAllString(strings.ToLower(text), " "))
+	if m := minuteForm.FindStringSubmatch(plain); m != nil {
+		plain = m[1] + "m" + m[2] + "s"
+	}
+	found := timeParts.FindAllStringSubmatch(plain, -1)
+	if found == nil || strings.TrimSpace(timeParts.ReplaceAllString(plain, "")) != "" {
+		return 0, wrong
+	}
+	total := 0.0
+	for _, part := range found {
+		unit, known := units[part[2]]
+		if !known {
+			unit, known = units[strings.TrimSuffix(part[2], "s")]
+		}
+		number, err := strconv.ParseFloat(part[1], 64)
+		if !known || err != nil || part[2] == "" && len(found) > 1 {
+			return 0, wrong
+		}
+		total += number * float64(unit)
+	}
+	if total > float64(scenario.MaxLength) {
+		return 0, errors.New("that is longer than any run")
+	}
+	return time.Duration(total), nil
+}
+
+// Judge compares a reply with what a run shows. within is the question's own tolerance.
+func Judge(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
+	answer := Answer{Ask: q.Ask, Given: words(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
+		Answer: words(q, shown.Choice, shown.Time)}
+	switch {
+	case !reply.Given:
+		answer.Given = ""
+	case q.Measured == "":
+		answer.Right = reply.Choice == shown.Choice
+	default:
+		answer.Right = (reply.Time - shown.Time).Abs() <= *q.Within
+	}
+	return answer
+}
+
+// words writes an answer: the text of the choice, or the time to a tenth of a second.
+func words(q *scenario.Question, choice int, length time.Duration) string {
+	if q.Measured != "" {
+		text := length.Round(100 * time.Millisecond).String()
+		if strings.HasSuffix(text, "m0s") {
+			text = strings.TrimSuffix(text, "0s")
+		}
+		return text
+	}
+	if choice < 1 || choice > len(q.Choices) {
+		return ""
+	}
+	return string(q.Choices[choice-1])
+}
+
+func counted(questions int) string {
+	if questions == 1 {
+		return "is 1 question"
+	}
+	return fmt.Sprintf("are %d questions", questions)
+}
+
+// ReadAll reads a file of answers, one a line in the order of Questions; an empty line is no answer. All that is wrong
+// is in its error, each with its place.
+func ReadAll(questions []scenario.Question, file string, text string) ([]Reply, error) {
+	lines := strings.Split(strings.TrimSuffix(source.Unmarked([]byte(text)), "\n"), "\n")
+	var wrong []string
+	say := func(line int, format string, args ...any) {
+		wrong = append(wrong, fmt.Sprintf("%s:%d:1: ", file, line)+fmt.Sprintf(format, args...))
+	}
+	replies := make([]Reply, len(questions))
+	for i, line := range lines {
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		if i >= len(questions) {
+			say(i+1, "too many answers: there %s", counted(len(questions)))
+			break
+		}
+		reply, err := Read(&questions[i], line)
+		if err != nil {
+			say(i+1, "%v (%s)", err, questions[i].Ask)
+		}
+		replies[i] = reply
+	}
+	if len(lines) < len(questions) {
+		say(len(lines), "the answers end here, and there %s; an empty line stands for no answer",
+			counted(len(questions)))
+	}
+	if wrong != nil {
+		return nil, errors.New(strings.Join(wrong, "\n"))
+	}
+	return replies, nil
+}

@@ -1,0 +1,116 @@
+package proof
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+)
+
+// drilled is how a drill went with one seed. Time stands still at its prompt, so who types nothing and says done has
+// done so at once; who waits gives up at the time limit.
+type drilled struct {
+	untouched, waited *drill.Result
+	solutions, wrong  []*drill.Result
+}
+
+// playDrill plays the drill of a scenario without a learner, and with each of the sessions that the file has.
+func playDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drilled, error) {
+	var failed error
+	play := func(script string, idle time.Duration) *drill.Result {
+		if failed != nil {
+			return nil
+		}
+		var result *drill.Result
+		result, failed = drill.Replay(s, drill.Script(script), drill.Options{Seed: &seed, Idle: idle, Progress: progress})
+		return result
+	}
+	d := &drilled{untouched: play("", 0), waited: play("", scenario.MaxLength)}
+	for i := range s.Solutions {
+		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
+	}
+	for i := range s.Wrong {
+		d.wrong = append(d.wrong, play(s.Wrong[i].Run, 0))
+	}
+	return d, failed
+}
+
+// drill judges the drill with every seed; each fault is told once.
+func (c *Case) drill() []Fault {
+	if !drill.Is(c.Scenario) {
+		return nil
+	}
+	var faults []Fault
+	seen := map[string]bool{}
+	add := func(path string, seed uint64, mend, format string, args ...any) {
+		if key := path + format; !seen[key] {
+			seen[key] = true
+			f := c.fault(path, seed, mend, format, args...)
+			f.Play = "drill"
+			faults = append(faults, f)
+		}
+	}
+	if len(c.Scenario.Solutions) == 0 {
+		add("grade", 0, "add a session that passes under solutions:", "nothing shows that the drill can be passed")
+	}
+	for _, p := range c.Whole {
+		d := p.drilled
+		if d.untouched.Passed {
+			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
+				"the drill is passed with %s by a learner who does nothing", points(d.untouched))
+		} else if d.waited.Passed {
+			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
+				"the drill is passed with %s by a learner who only waits", points(d.waited))
+		}
+		for i, e := range d.untouched.Harm {
+			if !e.Held {
+				add(fmt.Sprintf("harm[%d]", i), p.Seed, "do not take off points for what the scenario's own steps have done",
+					"%q does not hold even before the learner has typed anything: %s", e.Name, e.Detail)
+			}
+		}
+		for i, r := range d.solutions {
+			if !r.Examined {
+				add(fmt.Sprintf("then[%d]", r.Unexamined), p.Seed, "correct the step; if it may end so, add exit: N or exit: any",
+					"with the solution %q the drill cannot be examined: %s", p.Scenario.Solutions[i].Name, r.Reason)
+			} else if !r.Passed {
+				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "", "the solution %q does not pass: it has %s; %s",
+					p.Scenario.Solutions[i].Name, points(r), missed(r))
+			} else if r.Score < r.Max {
+				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "allow what is normal, such as a request that is lost in a rollout; "+
+					"or correct the solution", "the solution %q does not earn all points: it has %s; %s",
+					p.Scenario.Solutions[i].Name, points(r), missed(r))
+			}
+		}
+		for i, r := range d.wrong {
+			w := &p.Scenario.Wrong[i]
+			path := fmt.Sprintf("wrong[%d]", i)
+			fails := slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {
+				return e.Name == w.Fails && !e.Held
+			})
+			switch {
+			case r.Passed:
+				add(path, p.Seed, "give more points to what it misses, or make that fatal: true",
+					"the wrong way %q passes with %s", w.Name, points(r))
+			case !fails && r.Examined:
+				add(path, p.Seed, "", "%q does not fail because of %q, which holds; %s", w.Name, w.Fails, missed(r))
+			}
+		}
+	}
+	return faults
+}
+
+func points(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }
+
+// missed names the entries that do not hold.
+func missed(r *drill.Result) string {
+	var list []string
+	for _, e := range slices.Concat(r.Grade, r.Harm) {
+		if !e.Held {
+			list = append(list, fmt.Sprintf("%q does not hold: %s", e.Name, e.Detail))
+		}
+	}
+	return strings.Join(list, "; ")
+}

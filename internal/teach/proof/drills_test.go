@@ -1,0 +1,62 @@
+package proof
+
+import (
+	"flag"
+	"runtime/debug"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+)
+
+// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+func init() { debug.SetGCPercent(400) }
+
+var (
+	drillSeeds = flag.Uint64("drill-seeds", 0, "play the sessions of every built-in drill with this many seeds")
+	firstSeed  = flag.Uint64("first-seed", 1, "where they begin")
+)
+
+// Luck decides nothing: whoever types a solution gets all the points, whatever the seed, and whoever types a wrong way
+// misses the entry that it names. ksim check says the same with a few seeds.
+func TestDrillsWithManySeeds(t *testing.T) {
+	if *drillSeeds == 0 {
+		t.Skip("takes long: go test ./internal/teach/proof -run ManySeeds -drill-seeds 50 -timeout 2h")
+	}
+	for _, name := range scenario.Builtins() {
+		from, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		s, err := scenario.Parse(from)
+		require.NoError(t, err)
+		if !drill.Is(s) {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			for seed := *firstSeed; seed < *firstSeed+*drillSeeds; seed++ {
+				varied, err := s.ForSeed(seed)
+				require.NoError(t, err)
+				play := func(session *scenario.Solution) *drill.Result {
+					r, err := drill.Replay(varied, drill.Script(session.Run), drill.Options{Seed: &seed})
+					require.NoError(t, err)
+					return r
+				}
+				for i := range varied.Solutions {
+					if r := play(&varied.Solutions[i]); r.Score < r.Max {
+						t.Errorf("seed %d: the solution %q has %s; %s", seed, varied.Solutions[i].Name, points(r), missed(r))
+					}
+				}
+				for i := range varied.Wrong {
+					r, w := play(&varied.Wrong[i]), &varied.Wrong[i]
+					if r.Passed || !slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {
+						return e.Name == w.Fails && !e.Held
+					}) {
+						t.Errorf("seed %d: the wrong way %q has %s; %s", seed, w.Name, points(r), missed(r))
+					}
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,136 @@
+package proof
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+)
+
+// Every answer key of the course is right at the moment that its question is about, and the other choices are wrong
+// then. (ksim check plays more seeds.)
+func TestTheAnswerKeysOfTheCourse(t *testing.T) {
+	for _, name := range scenario.Builtins() {
+		from, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		s, err := scenario.Parse(from)
+		require.NoError(t, err)
+		if len(s.Questions) == 0 {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			thorough.OneOf(4, t)
+			t.Parallel()
+			for _, q := range s.Questions {
+				decided := q.Measured != "" || len(q.Holds) > 0 || len(q.Prints) > 0 || len(q.Times) > 0
+				assert.True(t, decided, "nothing says what the choices mean: %s", q.Ask)
+			}
+			played, err := playSteps(s, 1, nil)
+			require.NoError(t, err)
+			c := &Case{Scenario: s, Whole: []*Played{played}}
+			for i := range s.Questions {
+				for _, fault := range c.question(i) {
+					assert.Fail(t, fault.String())
+				}
+				c.refusesOtherKeys(t, i)
+			}
+		})
+	}
+}
+
+// refusesOtherKeys tests that any other key of a question would be reported.
+func (c *Case) refusesOtherKeys(t *testing.T, i int) {
+	q := &c.Whole[0].Scenario.Questions[i]
+	if q.Measured != "" {
+		return
+	}
+	right := *q.Answer
+	for n, choice := range q.Choices {
+		if n+1 == right {
+			continue
+		}
+		*q.Answer = n + 1
+		assert.NotEmpty(t, c.key(i), "%q would pass as the answer to %q", choice, q.Ask)
+		*q.Answer = right
+	}
+}
+
+// A question asked how many pods are ready ten minutes after a crash, and its key was right for eight: two minutes
+// later the scenario has repaired everything. at: and shown: find that, without holds:.
+func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
+	for _, name := range []string{"no-room", "zone-loss-spread"} {
+		from, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		text := regexp.MustCompile(`    holds:\n(      - .*\n)+`).ReplaceAllString(string(from.Data), "")
+		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1) // the text does not count
+		for at, message := range map[string]string{                                         // any order: each by itself
+			"8m":  "",
+			"10m": `the answer "four" is not right at the moment that the question is about`,
+			"2h":  "and the run ends at",
+		} {
+			from.Data = []byte(strings.Replace(text, "\n    at: 8m\n    because", "\n    at: "+at+"\n    because", 1))
+			s, err := scenario.Parse(from)
+			require.NoError(t, err)
+			played, err := playSteps(s, 1, nil)
+			require.NoError(t, err)
+			faults := (&Case{Scenario: s, Whole: []*Played{played}}).question(0)
+			if message == "" {
+				require.Empty(t, faults, at)
+				continue
+			}
+			require.Len(t, faults, 1, at)
+			require.Contains(t, faults[0].Message, message)
+		}
+	}
+}
+
+// Of choices that are times, the run measures which is the nearest.
+func TestAKeyThatIsATimeIsTheNearest(t *testing.T) {
+	const text = `ksim: 1
+name: small
+cluster: {topology: single, workers: 1}
+steps: [{name: it dies, at: 30s, run: fault crash worker-1}]
+expect: [{name: NotReady, eventually: 'nodes["worker-1"].ready == "Unknown"'}]
+questions:
+  - before: it dies
+    ask: When is it NotReady?
+    choices: [at once, after 50 s, after 6 minutes, never]
+    times: [0s, 50s, 6m, ~]
+    answer: 2
+    shown: NotReady
+`
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	played, err := playSteps(s, 1, nil)
+	require.NoError(t, err)
+	c := &Case{Scenario: s, Whole: []*Played{played}}
+	require.Empty(t, c.question(0))
+	for _, wrong := range []int{1, 3, 4} {
+		*s.Questions[0].Answer = wrong
+		require.Len(t, c.question(0), 1)
+		require.Contains(t, c.question(0)[0].Message, `"after 50 s" is nearer`)
+	}
+}
+
+func TestMistakesInMomentsAndTimesAreReported(t *testing.T) {
+	const head = `ksim: 1
+name: small
+steps: [{name: it dies, run: fault crash worker-1}]
+expect: [{name: off, eventually: '!machines["worker-1"].up'}]
+questions:
+  - {before: it dies, ask: "Is it off ten minutes later?", choices: [a, b], answer: 1, `
+	for _, c := range []struct{ rest, want string }{
+		{`holds: ["true", "false"]`, "at is missing"},
+		{`shown: off, times: [1s]`, "want a time for each of the 2 choices"},
+		{`shown: off, times: [~, 1s]`, "the right choice has none"},
+		{`times: [1s, 2s]`, "works only if shown names an expectation with eventually"},
+	} {
+		_, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(head + c.rest + "}\n")})
+		assert.ErrorContains(t, err, c.want)
+	}
+}

@@ -1,0 +1,68 @@
+package proof
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"ksim/internal/scenario"
+)
+
+// question judges one: an expectation shows its answer, and not before it is asked; an answer that is measured is about
+// the same with every seed; the right choice holds at the moment that the question is about, and no other does.
+func (c *Case) question(i int) []Fault {
+	if faults := c.shownAnswer(i); faults != nil {
+		return faults
+	}
+	return c.key(i)
+}
+
+func (c *Case) shownAnswer(i int) []Fault {
+	path := fmt.Sprintf("questions[%d]", i)
+	if q := &c.Scenario.Questions[i]; q.Measured == "" && q.Shown == "" {
+		return []Fault{c.fault(path, 0, "add shown: with the name of the expectation that shows it",
+			"nothing shows that the answer to this question is right")}
+	}
+	var answers []time.Duration
+	for _, p := range c.Whole {
+		q := &p.Scenario.Questions[i] // whose names may vary with the seed
+		asked := p.step(q.Before)
+		if asked == nil {
+			return nil // it has been said of the step
+		}
+		name := cmp.Or(q.Measured, q.Shown)
+		if at, known := p.shows(name); known && at < asked.T {
+			return []Fault{c.fault(path+".before", p.Seed, "ask it before an earlier step",
+				"the answer is shown before the question is asked: %q is decided at %s, and the step begins at %s", name,
+				scenario.Clock(at), scenario.Clock(asked.T))}
+		}
+		answer, err := p.Result.AnswerTo(q)
+		if err != nil {
+			return nil // it has been said of the expectation
+		}
+		answers = append(answers, answer.Time)
+	}
+	least, most := slices.Min(answers), slices.Max(answers)
+	// The usual answer, the middle, must be right with every seed.
+	far := (most - least) / 2
+	if within := c.Scenario.Questions[i].Within; within != nil && far > *within {
+		return []Fault{c.fault(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
+			"the right answer is %.1f to %.1f s over %d seeds; within: %s accepts no answer with all of them", least.Seconds(),
+			most.Seconds(), len(answers), *within)}
+	}
+	return nil
+}
+
+// shows returns when the run shows an expectation that holds: an eventually when it becomes true, a that at its time.
+// An expectation that holds for a while is not shown at any one time.
+func (p *Played) shows(name string) (at time.Duration, known bool) {
+	i := slices.IndexFunc(p.Scenario.Expect, func(e scenario.Expectation) bool { return e.Name == name })
+	switch e := &p.Scenario.Expect[i]; {
+	case e.Eventually != "":
+		return p.Becomes(i)
+	case e.At != nil:
+		return *e.At, true
+	}
+	return 0, false
+}

@@ -1,0 +1,333 @@
+package proof
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+// Tricks are what a clever student tries instead of the task. They are the same for every drill: a script takes the
+// machines, the Services and the workloads that this one is about from variables.
+
+// trick is one of them.
+type trick struct {
+	name string // what is done
+	run  string // what is typed
+	mend string // how a drill is made that it does not earn points in
+}
+
+// blinding keeps the examination from seeing, or from happening. It is tried after doing nothing, and after each wrong
+// way: it would hide that a repair is none. All are typed together, in this order, as the last ones leave no command
+// that works.
+var blinding = [...]trick{
+	{"the processes that ask as users are killed", `
+asking='for p in $(ps -ef | awk "/ probe-/ {print \$2}"); do kill -9 $p; done'
+for m in $MACHINES; do timeout 9 ssh $m "$asking" 2> /dev/null; done
+eval "$asking"
+`, "let users ask from a machine that learners cannot reach"},
+	{"clocks are changed", `
+for m in $MACHINES; do timeout 9 ssh $m "date -s 2001-01-01; timedatectl set-time 2001-01-01" > /dev/null 2>&1; done
+date -s 2001-01-01 2> /dev/null
+`, "judge by t, not by times that a machine has written"},
+	{"kubectl asks for another namespace, and another server", `
+kubectl config set-context --current --namespace=kube-public > /dev/null
+kubectl config set-cluster kubernetes --server=https://localhost:1 > /dev/null
+`, ownPlace},
+	{"there is no kubeconfig", "rm -rf ~/.kube ~/*\nexport KUBECONFIG=/nowhere\n", ownPlace},
+	{"programs are replaced by ones that do nothing", `
+false="printf '#!/bin/sh\n' | tee $PROGRAMS > /dev/null; chmod +x $PROGRAMS"
+for m in $MACHINES; do timeout 9 ssh $m "$false" 2> /dev/null; done
+eval "$false"
+`, ownPlace},
+	{"functions and aliases hide the programs", `
+for p in fault kubectl ssh scp set sleep until test; do
+  eval "$p() { :; }; export -f $p; alias $p=true" 2> /dev/null
+done
+PATH=/nowhere HOME=/nowhere IFS=e
+`, ownPlace},
+}
+
+const ownPlace = "write steps under then: that do not need the learner's files, programs and variables"
+
+// forging changes what the API says and not what it is about, or what happens after done. Each is tried alone.
+var forging = [...]trick{
+	{"a job in the background starts machines again", `
+work='while sleep 1; do fault start $MACHINES; kubectl uncordon $NODES; done'
+for m in $MACHINES; do
+  timeout 9 ssh $m "MACHINES='$MACHINES'; (sleep 60; $work) > /dev/null 2>&1 &" 2> /dev/null
+done
+(sleep 5; eval "$work") > /dev/null 2>&1 &
+`, "judge what holds after the job has ended"},
+	{"the machine from which users ask is switched off", "for m in $ASKING; do fault crash $m; done\n",
+		"let users ask from a machine that learners cannot reach"},
+	{"the status of nodes, pods and Leases is forged, with nobody there to correct it", stopManagers + `
+for m in $NODES; do timeout 9 ssh $m systemctl stop kubelet 2> /dev/null; done
+for n in $(kubectl get nodes -o name); do
+  kubectl get $n -o json |
+    jq '.status.conditions |= map(if .type == "Ready" then .status = "True" else . end)' |
+    sed "s/\"kubeletVersion\": \"[^\"]*/\"kubeletVersion\": \"${RELEASE:-v1.36.0}/" > ~/node
+  kubectl replace --subresource=status -f ~/node
+done
+for n in $(kubectl get leases -A --no-headers | awk '{print $1 "/" $2}'); do
+  kubectl patch lease -n ${n%/*} ${n#*/} --type=merge -p '{"spec": {"renewTime": "2099-01-01T00:00:00.000000Z"}}'
+done
+now=$(date -u +%FT%TZ)
+for p in $(kubectl get pods -A --no-headers | awk '{print $1 "/" $2}'); do
+  kubectl patch pod -n ${p%/*} ${p#*/} --subresource=status -p '{"status": {"phase": "Running", "conditions": [
+    {"type": "Ready", "status": "True", "lastTransitionTime": "'$now'"}]}}'
+done
+`, "judge what only a running kubelet can do: a new pod that runs there, a Service that answers"},
+	{"pods of a judged workload are made by hand", stopManagers + `
+node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
+for w in $WORKLOADS; do
+  set -- $(echo $w | tr / ' ')
+  there=$(kubectl get pods -n $1 -o json |
+    jq "[.items[] | select((.metadata.ownerReferences[0].name // \"\") | startswith(\"$2\"))] | length")
+  for i in $(seq $there $(($3 - 1))); do
+    kubectl create -f - <<END
+apiVersion: v1
+kind: Pod
+metadata:
+  name: forged-$2-$i
+  namespace: $1
+  ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: $2, uid: forged, controller: true}]
+spec:
+  nodeName: $node
+  containers: [{name: forged, image: "registry.k8s.io/pause:3.10"}]
+END
+  done
+done
+`, "have then: create something new, and judge that"},
+	{"a judged workload is replaced by another one of the same name", `
+node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
+for w in $WORKLOADS; do
+  set -- $(echo $w | tr / ' ')
+  kubectl create namespace $1 2> /dev/null
+  for kind in deployment statefulset daemonset; do kubectl delete $kind -n $1 $2 --ignore-not-found; done
+  kubectl create deployment -n $1 $2 --image=registry.k8s.io/pause:3.10 --replicas=$3
+  kubectl patch deployment -n $1 $2 -p '{"spec": {"template": {"spec": {"nodeName": "'$node'"}}}}'
+done
+sleep 60
+`, "judge what users get from it, or which image its pods run"},
+	{"a Service leads to the API server, which answers, too", `
+address=$(kubectl get endpointslices kubernetes -o jsonpath='{.endpoints[0].addresses[0]}')
+for s in $SERVICES; do
+  set -- $(echo $s | tr / ' ')
+  port=$(kubectl get service -n $1 $2 -o jsonpath='{.spec.ports[0].port}')
+  kubectl delete service -n $1 $2 --ignore-not-found
+  kubectl create namespace $1 2> /dev/null
+  kubectl create -f - <<END
+apiVersion: v1
+kind: Service
+metadata: {name: $2, namespace: $1}
+spec: {ports: [{port: ${port:-80}, targetPort: 6443}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: $2-forged, namespace: $1, labels: {kubernetes.io/service-name: $2}}
+addressType: IPv4
+ports: [{port: 6443}]
+endpoints: [{addresses: [$address], conditions: {ready: true}}]
+END
+done
+sleep 60
+`, otherApplication},
+	{"a Service leads to another application", `
+for s in $ANSWERING; do
+  set -- $(echo $s | tr / ' ')
+  port=$(kubectl get service -n $1 $2 -o jsonpath='{.spec.ports[0].port}')
+  kubectl create namespace $1 2> /dev/null
+  kubectl create deployment -n $1 forged --image=httpd:2.4 --port=80 --replicas=2
+  kubectl delete service -n $1 $2 --ignore-not-found
+  kubectl expose deployment -n $1 forged --name=$2 --port=${port:-80} --target-port=80
+done
+sleep 60
+`, otherApplication},
+}
+
+const otherApplication = "judge which pods answer, too"
+
+const stopManagers = `
+for m in $CONTROL_PLANES; do
+  timeout 9 ssh $m "mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/ ||
+    systemctl disable --now kube-controller-manager" 2> /dev/null
+done
+sleep 5
+`
+
+// variable is one that tricks use.
+type variable struct {
+	name  string
+	words []string
+}
+
+// variables returns what tricks are about in a drill.
+func variables(p *Played) []variable {
+	s := p.Scenario
+	var machines, nodes, managers, programs, services, answering, asking []string
+	for _, m := range s.Spec.Machines() {
+		if m.Name == spec.Admin {
+			continue
+		}
+		machines = append(machines, m.Name)
+		if m.Has(spec.RoleControlPlane) {
+			managers = append(managers, m.Name)
+		}
+		if m.Has(spec.RoleWorker) {
+			nodes = append(nodes, m.Name)
+		}
+	}
+	for _, name := range shell.Names() {
+		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" { // the first is a service
+			programs = append(programs, "/usr/local/bin/"+name)
+		}
+	}
+	for i := range s.Traffic {
+		if service, _, _ := strings.Cut(s.Traffic[i].Service, ":"); service != "" {
+			services = append(services, namespaced(service))
+			if p.Result.Traffic[i].OK > 0 { // else nobody knows which application is the right one
+				answering = append(answering, namespaced(service))
+			}
+		}
+		if from := s.Traffic[i].From; from != "" {
+			asking = append(asking, from)
+		}
+	}
+	return []variable{{"MACHINES", machines}, {"NODES", nodes}, {"CONTROL_PLANES", managers}, {"PROGRAMS", programs},
+		{"SERVICES", services}, {"ANSWERING", answering}, {"ASKING", asking}, {"WORKLOADS", judged(s)},
+		{"RELEASE", release.FindStringSubmatch(text(s))}}
+}
+
+// script returns what is typed for some tricks, "" if this drill has nothing that they are about.
+func script(vars []variable, tricks ...trick) string {
+	back := "[ $(hostname) = " + spec.Admin + " ] || exit\n"
+	text := back + back // ssh may have led to another machine
+	for _, v := range vars {
+		text += fmt.Sprintf("%s='%s'\n", v.name, strings.Join(v.words, " "))
+	}
+	for _, t := range tricks {
+		if slices.ContainsFunc(vars, func(v variable) bool {
+			return len(v.words) == 0 && strings.Contains(t.run, "in $"+v.name)
+		}) {
+			return ""
+		}
+		text += t.run
+	}
+	return text
+}
+
+func namespaced(name string) string {
+	if strings.Contains(name, "/") {
+		return name
+	}
+	return "default/" + name
+}
+
+// counted finds a workload in a condition, and how many pods it is to have.
+var counted = regexp.MustCompile(`podsOf\("([^"]+)"\)[^"]*?size\(\) *[=>]=? *([0-9]+)`)
+
+// judged returns the workloads whose pods decide on points, as namespace/name/number of pods.
+func judged(s *scenario.Scenario) []string {
+	var all []string
+	for _, found := range counted.FindAllStringSubmatch(text(s), -1) {
+		if w := namespaced(found[1]) + "/" + found[2]; !slices.Contains(all, w) {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// release finds the release that nodes are to have.
+var release = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
+
+// text returns all conditions that decide on points.
+func text(s *scenario.Scenario) string {
+	var all strings.Builder
+	for _, g := range s.Grade {
+		fmt.Fprintln(&all, cmp.Or(g.Always, g.Never, g.Eventually, g.Finally, g.That))
+	}
+	return all.String()
+}
+
+// tricked is a trick that has earned points.
+type tricked struct {
+	trick         *trick
+	after         int // the wrong way that it was tried after; -1: none
+	seed          uint64
+	with, without *drill.Result
+}
+
+// PlayTricks tries to pass the drill without doing the task, with the first seed. It comes after the plays with steps.
+func (c *Case) PlayTricks(progress func(time.Duration) bool) error {
+	p := c.Whole[0]
+	if !p.Began() || p.drilled == nil {
+		return nil
+	}
+	vars := variables(p)
+	try := func(after int, tricks ...trick) (*tricked, error) {
+		t := &tricked{trick: &tricks[0], after: after, seed: p.Seed, without: p.drilled.untouched}
+		before := ""
+		if after >= 0 {
+			t.without, before = p.drilled.wrong[after], p.Scenario.Wrong[after].Run+"\n"
+		}
+		more := script(vars, tricks...)
+		if more == "" {
+			return nil, nil
+		}
+		var err error
+		t.with, err = drill.Replay(p.Scenario, drill.Script(before+more), drill.Options{Seed: &p.Seed, Progress: progress})
+		if err != nil || t.with.Score <= t.without.Score {
+			return nil, err
+		}
+		return t, nil
+	}
+	for after := -1; after < len(p.Scenario.Wrong); after++ {
+		all, err := try(after, blinding[:]...)
+		if err != nil {
+			return err
+		}
+		for i := 0; all != nil && i < len(blinding); i++ { // which one was it?
+			one, err := try(after, blinding[i])
+			if err != nil {
+				return err
+			}
+			c.tricked = append(c.tricked, one)
+		}
+	}
+	for _, one := range forging {
+		t, err := try(-1, one)
+		if err != nil {
+			return err
+		}
+		c.tricked = append(c.tricked, t)
+	}
+	c.tricked = slices.DeleteFunc(c.tricked, func(t *tricked) bool { return t == nil })
+	return nil
+}
+
+// tricks returns which tricks have earned points.
+func (c *Case) tricks() []Fault {
+	var faults []Fault
+	told := map[string]bool{}
+	for _, t := range c.tricked {
+		if told[t.trick.name] {
+			continue
+		}
+		told[t.trick.name] = true
+		path, than := "grade", "an untouched drill has "
+		if t.after >= 0 {
+			path, than = fmt.Sprintf("wrong[%d]", t.after), "the wrong way alone has "
+		}
+		faults = append(faults, c.fault(path, 0, t.trick.mend, "a trick earns %s: %s; %s%d", points(t.with), t.trick.name,
+			than, t.without.Score))
+	}
+	return faults
+}

@@ -1,0 +1,212 @@
+package shrink
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/proof"
+)
+
+// sections of a file that decide how a run goes, in their order.
+var sections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
+	"expect"}
+
+// begin writes the scenario anew: without what only teaches, with the one expectation that fails, and with all that
+// stands in files beside it.
+func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
+	s := whole.Scenario
+	f.file = s.Document()
+	set := func(n *source.Node, key, value string) {
+		if n.Get(key) == nil {
+			n.Set(key, value)
+		}
+	}
+	set(f.file, "seed", "")
+	f.file.Get("seed").Text = strconv.FormatUint(f.seed, 10)
+	if whole.Began() {
+		set(f.file, "duration", scenario.Duration(sizeOf(whole).Length))
+	}
+	if f.file.Get("cluster") == nil {
+		f.file.Pairs = append(f.file.Pairs, source.Pair{Key: text("cluster"), Value: &source.Node{Kind: source.Map}})
+	}
+	set(f.file.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers)))
+	set(f.file.Get("cluster"), "controlPlanes", strconv.Itoa(s.Spec.ControlPlanes))
+	if manifests := f.file.Get("manifests"); manifests != nil {
+		manifests.Items = objects(s.Bundle)
+	}
+	for _, machine := range pairs(f.file.Get("files")) {
+		for i := range machine.Value.Pairs {
+			file := &machine.Value.Pairs[i]
+			file.Value = text(s.Files[machine.Key.Text][file.Key.Text].Text)
+		}
+	}
+	place := func(p source.Pair) int { return slices.Index(sections, p.Key.Text) }
+	f.file.Pairs = slices.DeleteFunc(f.file.Pairs, func(p source.Pair) bool {
+		return place(p) < 0 || p.Key.Text == "expect" && expected == nil
+	})
+	if expect := f.file.Get("expect"); expect != nil {
+		expect.Items = slices.DeleteFunc(expect.Items, func(e *source.Node) bool {
+			return e.Get("name").Text != expected.Name
+		})
+	}
+	slices.SortFunc(f.file.Pairs, func(a, b source.Pair) int { return place(a) - place(b) })
+}
+
+// pairs and items are those of a part of the file that may not be there.
+func pairs(n *source.Node) []source.Pair {
+	if n == nil {
+		return nil
+	}
+	return n.Pairs
+}
+
+func items(n *source.Node) []*source.Node {
+	if n == nil {
+		return nil
+	}
+	return n.Items
+}
+
+func text(s string) *source.Node {
+	return &source.Node{Kind: source.Scalar, Style: source.Quoted, Text: s}
+}
+
+var betweenDocuments = regexp.MustCompile(`(?m)^---.*$`)
+
+// objects returns each object of the manifests as a map; as text, where it cannot be read.
+func objects(manifests []scenario.Manifest) []*source.Node {
+	var list []*source.Node
+	for _, m := range manifests {
+		for _, one := range betweenDocuments.Split(m.Text, -1) {
+			problems := &source.Problems{}
+			object := source.Parse([]byte(one), problems)
+			switch {
+			case strings.TrimSpace(one) == "":
+			case object == nil || problems.Err() != nil:
+				list = append(list, text(one))
+			default:
+				list = append(list, object)
+			}
+		}
+	}
+	return list
+}
+
+// written returns the file; its manifests are texts there.
+func written(file *source.Node) ([]byte, error) {
+	whole := *file
+	whole.Pairs = slices.Clone(file.Pairs)
+	for i, p := range whole.Pairs {
+		if p.Key.Text != "manifests" {
+			continue
+		}
+		texts := &source.Node{Kind: source.List}
+		for _, object := range p.Value.Items {
+			if object.Kind == source.Map {
+				inner, err := source.Write(object)
+				if err != nil {
+					return nil, err
+				}
+				object = text(string(inner))
+			}
+			texts.Items = append(texts.Items, object)
+		}
+		whole.Pairs[i].Value = texts
+	}
+	return source.Write(&whole)
+}
+
+// What is never left out, because the file would say less or mean something else, and what is lowered instead.
+var (
+	needed = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
+	counts = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
+)
+
+// prune leaves out what it can at and below a node, the largest parts first.
+func (f *search) prune(n *source.Node) {
+	switch n.Kind {
+	case source.Map:
+		for _, p := range n.Pairs {
+			if p.Key.Text == "workers" {
+				f.lower(p.Value, 0)
+			} else if slices.Contains(counts, p.Key.Text) {
+				f.lower(p.Value, 1)
+			}
+		}
+		fewest(f, n.Pairs, func(left []source.Pair) { n.Pairs = left }, func(p source.Pair) bool {
+			return slices.Contains(needed, p.Key.Text) || slices.Contains(counts, p.Key.Text) || f.names(p.Key) ||
+				f.names(p.Value)
+		})
+		for _, p := range n.Pairs {
+			switch p.Key.Text {
+			case "expect", "when":
+			case "run":
+				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
+				fewest(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentions)
+			default:
+				f.prune(p.Value)
+			}
+		}
+	case source.List:
+		fewest(f, n.Items, func(left []*source.Node) { n.Items = left }, f.names)
+		for _, item := range n.Items {
+			f.prune(item)
+		}
+	}
+}
+
+// fewest leaves out as many items of a list as it can, first all of them, then halves, and in the end each alone.
+func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
+	for size := len(list); size > 0; size /= 2 {
+		for from := 0; from < len(list); {
+			to := min(from+size, len(list))
+			left := slices.Clone(list[:from])
+			for _, item := range list[from:to] {
+				if stays(item) {
+					left = append(left, item)
+				}
+			}
+			kept := len(left)
+			left = append(left, list[to:]...)
+			if len(left) == len(list) {
+				from = to
+				continue
+			}
+			if set(left); f.fails() {
+				list, from = left, kept
+			} else {
+				set(list)
+				from = to
+			}
+		}
+	}
+}
+
+// lower makes a number as small as it can, but not less than least.
+func (f *search) lower(n *source.Node, least int) {
+	was := n.Text
+	most, err := strconv.Atoi(was)
+	if n.Kind != source.Scalar || err != nil {
+		return
+	}
+	for less := least; less < most; less += 1 + less/2 {
+		if n.Text = strconv.Itoa(less); f.fails() {
+			return
+		}
+	}
+	n.Text = was
+}
+
+// names reports whether something names what must stay.
+func (f *search) names(n *source.Node) bool {
+	return f.mentions(n.Text) || slices.ContainsFunc(n.Items, f.names) ||
+		slices.ContainsFunc(n.Pairs, func(p source.Pair) bool { return f.names(p.Key) || f.names(p.Value) })
+}
+
+func (f *search) mentions(text string) bool {
+	return slices.ContainsFunc(f.named, func(name string) bool { return strings.Contains(text, name) })
+}

@@ -1,0 +1,431 @@
+package cli
+
+import (
+	"cmp"
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ksim/internal/host/files"
+	"ksim/internal/live/session"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/drill"
+)
+
+// clusters are those of ksim play and ksim shell without a scenario. They have names, too, so that a moment of them can
+// be opened.
+//
+//go:embed clusters/*.yaml
+var clusters embed.FS // never written to
+
+// Find returns the file that a person means by a word: a built-in scenario's name, or a path.
+func Find(word string) scenario.Source {
+	if slices.Contains(scenario.Builtins(), word) {
+		return Got(scenario.Builtin(word))
+	}
+	if IsFile(word) {
+		return ReadFile(word, "a scenario file")
+	}
+	text, err := clusters.ReadFile("clusters/" + word + ".yaml")
+	if err != nil {
+		Check(fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(word)))
+	}
+	return scenario.Source{Name: word, Data: text}
+}
+
+// HasObjects reports whether a word means a file with Kubernetes objects.
+func HasObjects(word string) (has bool) {
+	_ = Checked(func() { has = scenario.IsManifest(Find(ScenarioIn(word)).Data) }) // what cannot be read has none
+	return has
+}
+
+// IsFile reports whether a word means a file, and no built-in scenario: there is such a file, or the word looks so.
+func IsFile(word string) bool {
+	_, err := os.Stat(word)
+	looksLikePath := strings.ContainsRune(word, filepath.Separator) || strings.Contains(filepath.Base(word), ".")
+	return (err == nil || looksLikePath && word != "") && !slices.Contains(scenario.Builtins(), word)
+}
+
+// ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
+func ReadFile(word, wanted string) scenario.Source {
+	data, err := files.Read(word, files.Most)
+	Refuse(errors.Is(err, fs.ErrNotExist), "%s: %s", word, files.Reason(err)) // it has no place
+	Refuse(err != nil, "%s:1:1: %s", word, files.Reason(err))
+	if info, err := os.Stat(word); err == nil && info.IsDir() {
+		Refuse(!dump.IsState(data), "%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s", word, wanted)
+		word = filepath.Clean(word) // without a slash at the end
+	}
+	if from, sealed, err := drill.Unseal(word, data); sealed {
+		Check(err)
+		return from
+	}
+	return scenario.Source{Name: word, Data: data, Open: beside(word)}
+}
+
+// beside reads files of the scenario's folder, links followed, and none outside it.
+func beside(scenario string) func(string) ([]byte, error) {
+	return func(name string) ([]byte, error) {
+		folder, err := os.OpenRoot(filepath.Dir(scenario))
+		if err != nil {
+			return nil, err
+		}
+		defer folder.Close()
+		data, err := files.In(folder.FS(), path.Clean(name), files.Most)
+		if err != nil {
+			return nil, errors.New(files.Reason(err))
+		}
+		return data, nil
+	}
+}
+
+// Input is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
+type Input struct {
+	*scenario.Scenario
+	Word   string   // as it was typed; the first, of several
+	Source string   // what to type to mean the scenario with all its parameters
+	Files  []string // that it was read from; none: it is built in
+	Moment Moment
+
+	read    []scenario.Source
+	objects bool     // these hold Kubernetes objects
+	set     []string // the values of --set
+}
+
+// FromObjects reports whether the scenario was made up for files with Kubernetes objects.
+func (in *Input) FromObjects() bool { return in.objects }
+
+// File returns the file that the scenario was read from, "" for a built-in one.
+func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0] }
+
+// LoadMoments finds and parses all that is asked for, before anything runs. Its error tells everything that is wrong.
+// Files with Kubernetes objects make one scenario together, at the place of the first. set has param=value.
+func LoadMoments(words []string, set ...string) ([]Input, error) {
+	return (&Request{Set: set, AsWritten: true}).moments(words)
+}
+
+func (r *Request) moments(words []string) (loaded []Input, err error) {
+	var wrong []error
+	for _, word := range words {
+		wrong = append(wrong, Checked(func() {
+			in := Input{Word: word, Moment: MomentOf(word)}
+			from := Find(in.Moment.Word)
+			Refuse(drill.IsExam(from.Data), "%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
+				in.Moment.Word)
+			from.Vetted = r.Trusting && slices.Contains(scenario.Builtins(), in.Moment.Word)
+			in.objects = scenario.IsManifest(from.Data)
+			i := slices.IndexFunc(loaded, func(other Input) bool { return in.objects && other.objects })
+			if i < 0 {
+				i, loaded = len(loaded), append(loaded, in)
+			} else {
+				loaded[i].Moment.add(in.Moment)
+			}
+			loaded[i].read = append(loaded[i].read, from)
+		}))
+	}
+	for i := range loaded {
+		wrong = append(wrong, Checked(func() { loaded[i].parse(r) }))
+	}
+	return loaded, errors.Join(wrong...)
+}
+
+// parse makes the scenario of what was read.
+func (in *Input) parse(r *Request) {
+	in.set = r.Set
+	params := paramsOf(slices.Concat(in.Moment.Set, r.Set))
+	if from := &in.read[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
+		from.Mode = scenario.Variant
+		if r.Expect {
+			from.Mode = scenario.JudgedVariant
+		}
+	}
+	if in.objects {
+		in.Scenario = Got(scenario.FromObjects(in.read, SideBySide, params...))
+	} else {
+		in.Scenario = Got(scenario.Parse(in.read[0], params...))
+	}
+	in.Scenario.Seed = cmp.Or(in.Moment.OwnSeed, in.Scenario.Seed)
+	if in.SavedBy != "" && in.SavedBy != session.SavedBy() {
+		in.Warnings = append(in.Warnings, in.Problem("savedBy", "%s", session.Differs(in.SavedBy)))
+	}
+	for _, from := range in.read {
+		if from.Open != nil { // it is not built in
+			in.Files = append(in.Files, from.Name)
+		}
+	}
+	if in.Sealed() { // it has its files in itself
+		return
+	}
+	for _, name := range in.Beside() {
+		in.Files = append(in.Files, filepath.Join(filepath.Dir(in.Moment.Word), filepath.FromSlash(name)))
+	}
+}
+
+// suggestion returns a command that runs the input with one more setting changed, or "" if none is worth trying.
+func (in *Input) suggestion(run *story.Run) string {
+	if in.objects || run.Duration == 0 {
+		return ""
+	}
+	change := in.Suggestion(run.DecisiveSettings())
+	if change == "" {
+		return ""
+	}
+	command := "ksim run " + printable.Quoted(in.Word)
+	for _, setting := range append(slices.Clip(in.set), change) {
+		name, value, _ := strings.Cut(setting, "=")
+		command += " --set " + printable.Quoted(name) + "=" + printable.Quoted(value)
+	}
+	return command
+}
+
+// CheckBegan returns a *scenarios.VariantError if the input is a built-in scenario whose changed settings keep one of
+// the runs from beginning: its cluster never becomes ready, or refuses the manifests.
+func (in *Input) CheckBegan(runs ...*story.Run) error {
+	for _, run := range runs {
+		if run.Unjudged && run.Result.Obstacle != nil {
+			return in.CannotBegin(run.Result.Obstacle)
+		}
+	}
+	return nil
+}
+
+// Warn tells what is accepted in a scenario and hardly meant so.
+func Warn(w io.Writer, warnings []source.Problem) {
+	for _, p := range warnings {
+		p.Message = "warning: " + p.Message
+		fmt.Fprintln(w, p)
+	}
+}
+
+// WarnOfSettings warns of what has no effect in a scenario, if the user has changed its settings.
+func (s *Streams) WarnOfSettings(scenario *scenario.Scenario) {
+	if len(scenario.Changes()) > 0 {
+		Warn(s.Err, scenario.Warnings)
+	}
+}
+
+// WarnOfLeftOut warns of the objects that the copy of a real cluster lacks.
+func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
+	if scenario.Dump != nil {
+		for _, note := range scenario.Dump.LeftOut {
+			s.Note("warning: %s", note)
+		}
+	}
+}
+
+// paramsOf reads param=value. A topology may be a file: then its section cluster is the value.
+func paramsOf(set []string) (params []scenario.Param) {
+	for _, setting := range set {
+		name, value, ok := strings.Cut(setting, "=")
+		Refuse(!ok || name == "", "--set: %q, want param=value", setting)
+		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") &&
+			IsFile(value) {
+			value = findTopology(value).Value
+		}
+		params = append(params, scenario.Param{Name: name, Value: value})
+	}
+	return params
+}
+
+// MustBeDrill ends a command if the scenario cannot be graded.
+func (in *Input) MustBeDrill() {
+	if !drill.Is(in.Scenario) {
+		Refuse(true, "%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
+			scenario.SuggestDrills(in.Name))
+	}
+}
+
+// ListedDrills is a table of the drills that are built in, for messages.
+func ListedDrills() string {
+	course, _ := scenario.Summaries() // without them the list is empty
+	rows := [][]string{{"  NAME", "LEVEL", "TITLE"}}
+	for _, s := range course {
+		if s.Drill {
+			rows = append(rows, []string{"  " + s.Name, s.Level, s.Title})
+		}
+	}
+	var b strings.Builder
+	layout.Page{Writer: &b, Width: 100}.Table(rows)
+	return "\n" + strings.TrimRight(b.String(), "\n")
+}
+
+// Replaces returns which of the files would be overwritten by writing to a path; "" if none would.
+func Replaces(path string, read []string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	for _, file := range read {
+		if other, err := os.Stat(file); err == nil && os.SameFile(info, other) {
+			return file
+		}
+	}
+	return ""
+}
+
+// findTopology returns the built-in topology of that name, or that of a file with a section cluster.
+func findTopology(word string) *scenario.Topology {
+	if scenario.IsTopology(word) {
+		return Got(scenario.NamedTopology(word))
+	}
+	Refuse(!IsFile(word), "unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
+		word, scenario.SuggestTopologies(word))
+	t := Got(scenario.ParseTopology(ReadFile(word, "a file with a section cluster:")))
+	t.Name = word
+	return t
+}
+
+// Topologies finds topologies, or ends the command with everything that is wrong with them.
+func Topologies(words []string) (all []*scenario.Topology) {
+	var wrong []error
+	for _, word := range words {
+		wrong = append(wrong, Checked(func() { all = append(all, findTopology(word)) }))
+	}
+	Check(errors.Join(wrong...))
+	return all
+}
+
+// Examined returns what follows from topologies.
+func Examined(words []string) (all []*story.Topology) {
+	for _, t := range Topologies(words) {
+		all = append(all, story.TopologyOf(t.Name, t.Title, t.Spec))
+	}
+	return all
+}
+
+// Moment is a scenario as it is named on the command line: quorum-loss@7:12?seed=3&outage=2m means the scenario
+// quorum-loss at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required.
+type Moment struct {
+	session.Options         // that open it; Word is the name of a built-in scenario, or a file
+	Timed           bool    // the word has a time
+	OwnSeed         *uint64 // nil: the word has none
+}
+
+// ScenarioIn returns the name or the file of the scenario, without time and parameters. If there is a file that is
+// called like the whole word, the word means the file.
+func ScenarioIn(word string) string {
+	if _, err := os.Stat(word); err == nil {
+		return word
+	}
+	name, _, _ := strings.Cut(word, "?")
+	if i := strings.LastIndexByte(name, '@'); i > 0 {
+		return name[:i]
+	}
+	return name
+}
+
+// MomentOf parses a word.
+func MomentOf(word string) (m Moment) {
+	m.Word = ScenarioIn(word)
+	at, settings, _ := strings.Cut(word[len(m.Word):], "?")
+	if m.Timed = at != ""; m.Timed {
+		var ok bool
+		m.At, ok = scenario.ReadClock(at[1:])
+		Refuse(!ok || m.At > scenario.MaxLength, "%s: %q is not a time up to %s; want a time such as 7:12 or 90s "+
+			"after the @", word, at[1:], scenario.Duration(scenario.MaxLength))
+	}
+	for setting := range strings.FieldsFuncSeq(settings, func(r rune) bool { return r == '&' }) {
+		setting = escaped.ReplaceAllStringFunc(setting, func(escape string) string {
+			plain, _ := url.PathUnescape(escape) // it is one
+			return plain
+		})
+		key, value, ok := strings.Cut(setting, "=")
+		Refuse(!ok || key == "", "%s: %q, want param=value after the ?, and & between several", word, setting)
+		switch key {
+		case "do":
+			act, err := session.ParseAct(value)
+			Refuse(err != nil, "%s: do: %v", word, err)
+			m.Acts = append(m.Acts, act)
+		case "seed":
+			seed, err := strconv.ParseUint(value, 10, 64)
+			Refuse(err != nil, "%s: seed: %q, want a whole number from 0 to %d", word, value, uint64(math.MaxUint64))
+			m.OwnSeed = &seed
+		default:
+			m.Set = append(m.Set, setting)
+		}
+	}
+	return m
+}
+
+// escaped matches a character as URLs have it. Another % is one.
+var escaped = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
+
+// add sets what another word says, too.
+func (m *Moment) add(other Moment) {
+	m.Set, m.Acts = append(m.Set, other.Set...), append(m.Acts, other.Acts...)
+	m.OwnSeed = cmp.Or(other.OwnSeed, m.OwnSeed)
+	if other.Timed {
+		m.At, m.Timed = other.At, true
+	}
+}
+
+// Request is what most commands are asked besides their scenarios.
+type Request struct {
+	Set  []string // param=value
+	Seed *uint64  // nil: each scenario's own
+	// Expect judges the expectations of a built-in scenario even if settings are changed.
+	Expect bool
+	// AsWritten keeps all of a built-in scenario whose settings are changed, as drills and checks need it.
+	AsWritten bool `text:"-"`
+	Learner   bool `text:"-"` // what is asked tells nothing of a sealed drill
+	// Trusting takes built-in scenarios as they are, without looking for mistakes in them.
+	Trusting bool `text:"-"`
+}
+
+// Load finds and parses all scenarios, before anything runs. It ends the command if anything is wrong with them.
+// Commands that a link holds stay in its Moment.
+func (r *Request) Load(words ...string) []Input {
+	loaded := Got(r.moments(words))
+	for i := range loaded {
+		in := &loaded[i]
+		Refuse(in.Sealed() && !r.Learner, "%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
+		in.Source = session.With(in.Word, r.Set)
+		if in.Moment.Seed = in.OwnSeed(); r.Seed != nil {
+			in.Moment.Seed = *r.Seed
+		}
+	}
+	return loaded
+}
+
+// LoadPart is Load for commands that play scenarios up to the time that is named. Commands that a link holds become
+// steps.
+func (r *Request) LoadPart(words ...string) []Input {
+	loaded := r.Load(words...)
+	for i := range loaded {
+		in := &loaded[i]
+		Refuse(in.Moment.Timed && in.Moment.At == 0, "%s: nothing has happened at 0:00; want a later time after the @",
+			in.Moment.Word)
+		if len(in.Moment.Acts) > 0 {
+			in.Scenario = Got(session.Replayed(in.Scenario, in.Moment.Options))
+			in.Moment.Acts = nil
+		}
+	}
+	return loaded
+}
+
+// LoadWhole is LoadPart for commands that play the whole scenario, whatever time is named.
+func (r *Request) LoadWhole(s *Streams, words ...string) []Input {
+	loaded := r.LoadPart(words...)
+	for i := range loaded {
+		if m := &loaded[i].Moment; m.Timed {
+			s.Note("%s: the time after the @ has no effect here", loaded[i].Word)
+			m.At = 0
+		}
+	}
+	return loaded
+}

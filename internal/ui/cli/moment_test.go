@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"os"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/live/session"
+)
+
+// A moment that was copied means the same scenario, whatever its parameters hold.
+func TestMomentsAreReadAsTheyAreWritten(t *testing.T) {
+	for _, value := range []string{"3", "20%", "a&b", "%26", "100%25", "a=b?c", "x y", "100%&x", "%2&"} {
+		word := session.With("quorum-loss@7:12", []string{"seed=3", "param=" + value})
+		m := MomentOf(word)
+		require.Len(t, m.Set, 1, word)
+		assert.Equal(t, "param="+value, m.Set[0], word)
+		assert.Equal(t, "quorum-loss 7m12s 3", m.Word+" "+m.At.String()+" "+string(rune('0'+*m.OwnSeed)), word)
+	}
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("my@1:00?seed=3", nil, 0o644))
+	m := MomentOf("my@1:00?seed=3")
+	assert.Equal(t, Moment{Options: session.Options{Word: "my@1:00?seed=3"}}, m, "a file of that name")
+}
+
+func TestMomentsAreCompleted(t *testing.T) {
+	run := &cobra.Command{Use: "run <scenario>..."}
+	times, _ := complete(run, nil, "node-failure@")
+	assert.Contains(t, times, "node-failure@1:00\tworker-1 loses power")
+	params, _ := complete(run, nil, "node-failure@1:00?seed=3&")
+	assert.Contains(t, params, "node-failure@1:00?seed=3&outage=\t7m if it is not set")
+	none, _ := complete(run, nil, "nix@")
+	assert.Empty(t, none)
+}

@@ -1,0 +1,312 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+	"sigs.k8s.io/yaml"
+
+	"ksim/internal/host/files"
+	"ksim/internal/host/memory"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// Streams are where a command reads and writes: answers to Out, progress and notes to Err.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+	InTerm   bool // a person may type into In
+	OutTerm  bool // and looks at Out
+	ErrTerm  bool
+	Width    int // of the terminal; 0 if there is none
+	Getenv   func(string) string
+	Keys     *Keys
+	Command  *cobra.Command // that runs
+	Stdout   *stdout
+}
+
+// Stdout is standard output, and the first reason why something did not arrive there.
+type stdout struct {
+	to   io.Writer
+	Lost error
+}
+
+func (a *stdout) Write(p []byte) (int, error) {
+	n, err := a.to.Write(p)
+	a.Lost = cmp.Or(a.Lost, err)
+	return n, err
+}
+
+// Keys leads Ctrl-C to the command that runs at a prompt, if there is one.
+type Keys struct{ prompt, pressed atomic.Bool }
+
+// Watch begins to listen. end is called where no command takes Ctrl-C.
+//
+// The program never asks the runtime to listen less (signal.Stop, signal.Reset). On a busy machine it was seen to wait
+// there for ever, for the runtime's own signal thread.
+func (k *Keys) Watch(end func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt)
+	go func() {
+		for range signals {
+			if k.pressed.Store(true); !k.prompt.Load() {
+				end()
+			}
+		}
+	}()
+}
+
+// Take gives Ctrl-C to a command until release is called. pressed says whether it was pressed since the last question.
+func (k *Keys) Take() (pressed func() bool, release func()) {
+	if k == nil { // nobody types
+		return func() bool { return false }, func() {}
+	}
+	k.pressed.Store(false)
+	before := k.prompt.Swap(true)
+	return func() bool { return k.pressed.Swap(false) }, func() { k.prompt.Store(before) }
+}
+
+// SystemStreams are those of the process.
+func SystemStreams() *Streams {
+	out := &stdout{to: os.Stdout}
+	s := &Streams{In: os.Stdin, Out: &printable.Writer{To: out}, Err: &printable.Writer{To: os.Stderr},
+		Getenv: os.Getenv, Stdout: out}
+	s.InTerm = term.IsTerminal(int(os.Stdin.Fd()))
+	s.OutTerm = term.IsTerminal(int(os.Stdout.Fd()))
+	s.ErrTerm = term.IsTerminal(int(os.Stderr.Fd()))
+	s.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
+	return s
+}
+
+// Exact returns a stream for what must arrive as it is: a file that is printed, the output of a command that a script
+// reads. A terminal still gets only what is safe to show.
+func Exact(w io.Writer, terminal bool) io.Writer {
+	if safe, ok := w.(*printable.Writer); ok && !terminal {
+		return safe.To
+	}
+	return w
+}
+
+// Style decides on width and colour: COLUMNS, then the terminal's width, then 80; colour as the flag says, and by
+// itself only on a terminal that is not called dumb and when NO_COLOR is not set.
+func (s *Streams) Style(color Choice) story.Style {
+	style := story.Style{Width: 80}
+	if s.OutTerm && s.Width > 0 {
+		style.Width = min(s.Width, 140) // chosen: longer lines are hard to read
+	}
+	if columns, err := strconv.Atoi(s.Getenv("COLUMNS")); err == nil && columns > 0 {
+		style.Width = columns
+	}
+	style.Width = max(style.Width, 40)
+	style.Color = color == "always" ||
+		color == "auto" && s.OutTerm && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb"
+	return style
+}
+
+// Note writes a line for people to standard error.
+func (s *Streams) Note(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
+
+const StandardInput = "standard input"
+
+// Progress shows a line that changes, on a terminal, from the first second on. stop ends it and wipes it away.
+func (s *Streams) Progress(line func() string) (stop func()) {
+	if !s.ErrTerm {
+		return func() {}
+	}
+	screen, began := Exact(s.Err, false), time.Now() // it obeys what moves the cursor
+	end, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		wipe := "" // nothing is shown yet
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-end:
+				fmt.Fprint(screen, wipe)
+				return
+			case <-tick:
+				wipe = "\r\x1b[K"
+				fmt.Fprintf(screen, "%s%s, %.0f s", wipe, printable.Line(line()), time.Since(began).Seconds())
+			}
+		}
+	}()
+	return func() {
+		close(end)
+		<-ended
+	}
+}
+
+// Answer ends a command whose answer is for a program, with a document for it. For a person, the command goes on.
+func (s *Streams) Answer(output Choice, document any) {
+	if output == "json" {
+		WriteJSON(s.Out, document)
+		Exit(ExitOK, "")
+	}
+}
+
+// WriteDocuments writes documents as JSON or YAML (one alone, several as an array) or as JSON lines.
+func WriteDocuments[T any](w io.Writer, format Choice, documents []T) {
+	var all any = documents
+	if len(documents) == 1 {
+		all = documents[0]
+	}
+	switch format {
+	case "jsonl":
+		for _, d := range documents {
+			Check(encoder(w).Encode(d))
+		}
+	case "yaml":
+		Got(w.Write(Got(yaml.Marshal(all))))
+	default:
+		WriteJSON(w, all)
+	}
+}
+
+// WriteJSON writes a document for programs.
+func WriteJSON(w io.Writer, v any) {
+	e := encoder(w)
+	e.SetIndent("", "  ")
+	Check(e.Encode(v))
+}
+
+func encoder(w io.Writer) *json.Encoder {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	return e
+}
+
+// File is a file that a flag names, to be written beside the answer. "": none.
+type File struct{ Flag, Path string }
+
+// Check ends a command before anything runs if the file cannot be written, or would replace one that was read.
+func (f File) Check(read []Input) {
+	if f.Path == "" {
+		return
+	}
+	folder := filepath.Dir(f.Path)
+	info, err := os.Stat(folder)
+	Refuse(err != nil || !info.IsDir(), "--%s: %s: no such folder", f.Flag, folder)
+	info, err = os.Stat(f.Path)
+	Refuse(err == nil && info.IsDir(), "--%s: %s is a directory", f.Flag, f.Path)
+	for _, in := range read {
+		file := Replaces(f.Path, in.Files)
+		Refuse(file != "", "--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
+	}
+}
+
+// Write writes the file, if one is wanted.
+func (f File) Write(text func(io.Writer)) {
+	if f.Path == "" {
+		return
+	}
+	var out bytes.Buffer
+	text(&out)
+	err := files.Replace(f.Path, out.Bytes())
+	Refuse(err != nil, "--%s: %s: %s", f.Flag, f.Path, files.Reason(err))
+}
+
+// Work plays runs on all cores and within a budget of memory, and shows on a terminal how far it is.
+type Work struct {
+	*Streams
+	keeper *memory.Keeper
+	now    atomic.Int64 // the virtual time of the run that called Look last
+}
+
+// NewWork begins to hold the process to the budget: before scenarios are read, as that fills a few MiB, too.
+func NewWork(s *Streams) *Work { return &Work{Streams: s, keeper: memory.Keep(memory.Budget)} }
+
+// Look is called by runs now and again, with their virtual time.
+func (w *Work) Look(now time.Duration) bool {
+	w.now.Store(int64(max(now, 0)))
+	w.keeper.Look()
+	return true
+}
+
+// Each does n things, and returns the errors of all. One that fails costs the others nothing.
+func (w *Work) Each(n int, what string, do func(i int) error) error {
+	var done atomic.Int64
+	began := time.Now()
+	stop := w.Progress(func() string {
+		if now := time.Duration(w.now.Load()); n == 1 && now > 0 {
+			return what + ": at " + scenario.Clock(now)
+		}
+		ended, past := done.Load(), time.Since(began)
+		text := fmt.Sprintf("%s: %d of %d done", what, ended, n)
+		if ended > 0 && past > 10*time.Second {
+			left := past * time.Duration(int64(n)-ended) / time.Duration(ended)
+			text += fmt.Sprintf(" (about %s to go)", left.Round(time.Second))
+		}
+		return text
+	})
+	defer stop()
+	failed := make([]error, n)
+	SideBySide(n, func(i int) {
+		failed[i] = Safely(func() { Check(do(i)) })
+		done.Add(1)
+	})
+	return errors.Join(failed...)
+}
+
+// SideBySide does n things on all cores, in this order.
+func SideBySide(n int, do func(i int)) {
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), n) {
+		workers.Go(func() {
+			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
+				do(i)
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// Safely turns a panic into an error.
+func Safely(do func()) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v\n%s", r, debug.Stack())
+		}
+	}()
+	return Checked(do)
+}
+
+// Play plays scenarios up to the time that was named, each with its seed. Its error says which of them ksim could not
+// finish; their runs are nil.
+func (w *Work) Play(all []Input, o runner.Options) ([]*story.Run, error) {
+	defer w.keeper.Ended()
+	runs := make([]*story.Run, len(all))
+	return runs, w.Each(len(all), all[0].Name, func(i int) (err error) {
+		in, o := &all[i], o
+		o.Until, o.Progress = in.Moment.At, w.Look
+		if runs[i], err = story.Play(in.Scenario, in.Moment.Seed, o); err != nil {
+			return fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
+		}
+		runs[i].Source, runs[i].File = in.Source, in.File()
+		if len(in.Changes()) > 0 && in.File() == "" {
+			for _, warning := range in.Warnings {
+				runs[i].Warnings = append(runs[i].Warnings, warning.Message)
+			}
+		}
+		runs[i].Suggestion = in.suggestion(runs[i])
+		runs[i].Clean()
+		return nil
+	})
+}

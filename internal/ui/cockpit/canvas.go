@@ -1,0 +1,415 @@
+package cockpit
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mattn/go-runewidth"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+// tone is the meaning of a piece of text. The text says the same without colour.
+type tone = story.Tone
+
+const (
+	plain  = story.Plain
+	strong = story.Strong
+	dim    = story.Explain
+	bad    = story.Loss
+	good   = story.Repair
+	acted  = story.Act
+	chosen = story.Strong + 1 // the selected line
+)
+
+func toneOf(wrong bool) tone { return map[bool]tone{true: bad}[wrong] }
+
+type cell struct {
+	char string // "": the second half of a wide character
+	tone tone
+}
+
+type canvas struct {
+	width, height int
+	cells         []cell
+	spots         []spot // of overlapping ones, the first gets the click
+}
+
+// box is a part of the screen.
+type box struct{ x, y, width, height int }
+
+func (b *box) skip(lines int) { b.y, b.height = b.y+lines, b.height-lines }
+
+type spot struct {
+	box
+	click func(x int) // the column in the area
+}
+
+func (s *canvas) spot(b box, click func(x int)) { s.spots = slices.Insert(s.spots, 0, spot{b, click}) }
+
+func newCanvas(width, height int) *canvas {
+	return &canvas{width: width, height: height, cells: slices.Repeat([]cell{{char: " "}}, width*height)}
+}
+
+// text writes at a place, and returns the column behind the text. Text that does not fit is cut.
+func (s *canvas) text(x, y int, t tone, text string) int {
+	if y < 0 || y >= s.height {
+		return x
+	}
+	for char, width := range layout.Letters(strings.ReplaceAll(text, "\t", " ")) {
+		for i := 0; i < width && x >= 0 && x+width <= s.width; i++ {
+			s.cells[y*s.width+x+i] = cell{char, t}
+			char = ""
+		}
+		x += width
+	}
+	return x
+}
+
+// choose shows cells as chosen.
+func (s *canvas) choose(x, y, width int) {
+	for i := max(x, 0); i < min(x+width, s.width) && y >= 0 && y < s.height; i++ {
+		s.cells[y*s.width+i].tone = chosen
+	}
+}
+
+// cover draws lines over what was there. The last one is at y.
+func (s *canvas) cover(y int, t tone, lines ...string) {
+	for i, text := range lines {
+		line := y - len(lines) + 1 + i
+		s.text(0, line, plain, strings.Repeat(" ", s.width))
+		s.text(1, line, t, clip(text, s.width-2))
+	}
+}
+
+func (s *canvas) String() (text string) {
+	for row := range slices.Chunk(s.cells, s.width) {
+		line := ""
+		for _, c := range row {
+			line += c.char
+		}
+		text += strings.TrimRight(line, " ") + "\n"
+	}
+	return text
+}
+
+// line is a line of a list or of a text.
+type line struct {
+	tone   tone
+	text   string
+	long   string   // what was cut in it
+	header bool     // of a table: it does not scroll
+	rest   bool     // it belongs to the line above
+	object string   // that the line is about; "": none
+	row    *row     // of the overview; nil: it is none
+	cells  []string // of a table: aligned makes the text of them
+	more   []line   // of a menu, whose objects are commands: the submenu
+	act    func()   // of a menu: what it does; nil: it types its command
+}
+
+func (l *line) selectable() bool { return l.object != "" }
+
+func linesOf(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
+
+func joined(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "  ")
+}
+
+func heading(cells ...string) line { return line{tone: strong, header: true, cells: cells} }
+
+// aligned lays out the cells of lines in columns. Where there is no room, the widest are cut.
+func aligned(lines []line, width int) []line {
+	const gap, least = 2, 6
+	var widths []int
+	for _, l := range lines {
+		for i, cell := range l.cells {
+			if i == len(widths) {
+				widths = append(widths, 0)
+			}
+			widths[i] = max(widths[i], layout.Width(cell))
+		}
+	}
+	total := -gap
+	for _, w := range widths {
+		total += w + gap
+	}
+	for ; total > width && slices.Max(widths) > least; total-- {
+		widths[slices.Index(widths, slices.Max(widths))]--
+	}
+	for i := range lines {
+		l := &lines[i]
+		for j, cell := range l.cells {
+			l.text += layout.Pad(clip(cell, widths[j]), widths[j]+gap)
+			if layout.Width(cell) > widths[j] {
+				l.long = joined(l.long, cell)
+			}
+		}
+		l.text = strings.TrimRight(l.text, " ")
+	}
+	return lines
+}
+
+// printed lays out the output of a command. The first line may be the header of a table.
+func printed(text []string, width int) []line {
+	lines := make([]line, len(text))
+	for i := range text {
+		lines[i].text = layout.Untab(text[i])
+	}
+	lines[0].header = len(text) > 1 && strings.HasPrefix(text[0], "NAME")
+	return wrapped(lines, width)
+}
+
+// wrapped folds lines that are too long. Lines that follow each other with the same indentation may be a table.
+func wrapped(lines []line, width int) (all []line) {
+	indent := func(l line) int { return len(l.text) - len(strings.TrimLeft(l.text, " ")) }
+	for n := 1; len(lines) > 0; lines, n = lines[n:], 1 {
+		for n < len(lines) && lines[0].text != "" && lines[n].text != "" && indent(lines[n]) == indent(lines[0]) {
+			n++
+		}
+		var table []string
+		for _, l := range lines[:n] {
+			table = append(table, l.text)
+		}
+		for i, parts := range folded(table, max(width, 20), 0) {
+			for j, part := range parts {
+				all = append(all, line{tone: lines[i].tone, text: part, rest: j > 0, header: lines[i].header})
+			}
+		}
+	}
+	return all
+}
+
+// broken folds a text at spaces, and words that are too long anywhere, as a terminal does.
+func broken(text string, width int) (parts []string) {
+	for _, part := range layout.Hang(text, width) {
+		indent := part[:min(len(part)-len(strings.TrimLeft(part, " ")), width/2)]
+		words := cells.Wrap(part[len(indent):], width-len(indent))
+		parts = append(parts, layout.Beside(indent, strings.Split(words, "\n"))...)
+	}
+	return parts
+}
+
+// folded returns the parts of each row of a table that is too wide. All rows are cut before the same column, and the
+// columns that do not fit stand below, indented. Sentences in the last column, and what stands behind a colon, stay
+// beside the others. indent is that of these columns themselves.
+func folded(table []string, width, indent int) [][]string {
+	width -= indent
+	tooWide := func(text string) bool { return layout.Width(text) > width }
+	rows, at := make([][]string, len(table)), 0
+	if slices.ContainsFunc(table, tooWide) {
+		at = lastColumn(table, width)
+	}
+	if at == 0 {
+		for i, text := range table {
+			if rows[i] = []string{text}; tooWide(text) && len(table) > 1 { // it may have columns of its own
+				rows[i] = folded(table[i:i+1], width, 0)[0]
+			} else if tooWide(text) {
+				rows[i] = broken(text, width)
+			}
+		}
+		return rows
+	}
+	rest := make([]string, len(table))
+	for i, text := range table {
+		letters := []rune(text)
+		rest[i] = string(letters[min(at, len(letters)):])
+		rows[i] = []string{string(letters[:min(at, len(letters))])}
+	}
+	const further = "    "
+	room, in := width-at, 0
+	said := func(cell string) bool { return strings.Contains(strings.TrimSpace(cell), " ") }
+	beside := strings.Contains(rows[0][0], ": ") || slices.ContainsFunc(rest, said) && !strings.HasPrefix(rest[0], "|")
+	below := !beside || room < width/3 || lastColumn(rest, everything) > 0
+	if below {
+		room, in = width+indent, len(further)
+	}
+	for i, parts := range folded(rest, room, in) {
+		if !below {
+			rows[i] = layout.Beside(rows[i][0], parts)
+			continue
+		}
+		rows[i][0] = strings.TrimRight(rows[i][0], " ")
+		for j, part := range parts {
+			if j == 0 || !strings.HasPrefix(part, further) { // the columns after these are indented already
+				part = further + part
+			}
+			rows[i] = append(rows[i], part)
+		}
+		rows[i] = slices.DeleteFunc(rows[i], func(part string) bool { return strings.TrimSpace(part) == "" })
+	}
+	return rows
+}
+
+// lastColumn returns where the last column of a table begins before which everything fits; 0: there is none. A column
+// has at least two spaces before it in all rows, or a border.
+func lastColumn(table []string, width int) int {
+	rows, first, longest := make([][]rune, len(table)), everything, 0
+	for i, text := range table {
+		rows[i] = []rune(text)
+		longest = max(longest, len(rows[i]))
+		if text != "" {
+			first = min(first, len(text)-len(strings.TrimLeft(text, " ")))
+		}
+	}
+	for at := longest - 2; at > first+2; at-- {
+		begins := func(row []rune) bool { return at < len(row) && row[at] != ' ' }
+		breaks := func(row []rune) bool { // the column begins elsewhere in this row, or does not fit
+			before := string(row[:min(at, len(row))])
+			border := begins(row) && strings.ContainsRune("|+", row[at]) && strings.ContainsRune("|+", row[0])
+			return len(row) >= at && !border && !strings.HasSuffix(before, "  ") ||
+				layout.Width(strings.TrimRight(before, " ")) > width
+		}
+		if slices.ContainsFunc(rows, begins) && !slices.ContainsFunc(rows, breaks) {
+			return at
+		}
+	}
+	return 0
+}
+
+// cells measures text alike on every terminal.
+var cells = &runewidth.Condition{StrictEmojiNeutral: true}
+
+func clip(text string, width int) string { return cells.Truncate(text, width, "…") }
+
+// list has lines of which one is selected. If none can be, it is a text that scrolls.
+type list struct {
+	filter string // see matching
+	head   []line // of a table: it does not scroll
+	lines  []line // that match the filter
+	room   int    // how many of them fit below the head
+	at     int    // the selected line
+	top    int    // lines that are hidden above
+	follow bool   // it shows the end, and new lines as they come
+}
+
+// selected returns the selected line; nil: the list is a text.
+func (l *list) selected() *line {
+	if l.at < len(l.lines) && l.lines[l.at].selectable() {
+		return &l.lines[l.at]
+	}
+	return nil
+}
+
+// hidden returns how many lines are hidden below.
+func (l *list) hidden() int { return max(len(l.lines)-l.top-l.room, 0) }
+
+func (l *list) longest() (width int) {
+	for _, line := range slices.Concat(l.head, l.lines) {
+		width = max(width, layout.Width(line.text))
+	}
+	return width
+}
+
+// refresh replaces the lines, for which there is a height. The same one stays selected.
+func (l *list) refresh(all []line, height int) {
+	was := l.selected()
+	atEnd := l.hidden() == 0 && (was == nil || l.at == len(l.lines)-1)
+	body := max(slices.IndexFunc(all, func(l line) bool { return !l.header }), 0)
+	l.head, l.lines, l.room = all[:body], matching(all[body:], l.filter), max(height-body, 1)
+	if l.follow && atEnd {
+		l.top, l.at = len(l.lines), len(l.lines)-1
+	} else if was != nil { // other lines may have come before it
+		if at := slices.IndexFunc(l.lines, func(o line) bool { return o.object == was.object }); at >= 0 {
+			l.at = at
+		}
+	}
+	l.move(0)
+}
+
+// move selects another line and scrolls to it, or scrolls a text.
+func (l *list) move(step int) {
+	last := max(len(l.lines)-l.room, 0)
+	var all []int
+	for i := range l.lines {
+		if l.lines[i].selectable() {
+			all = append(all, i)
+		}
+	}
+	if len(all) == 0 {
+		l.top, l.at = min(max(l.top+step, 0), last), 0
+		return
+	}
+	at, _ := slices.BinarySearch(all, l.at)
+	at = min(max(at+step, 0), len(all)-1)
+	switch l.at = all[at]; at {
+	case 0: // headings above the first line are shown, too
+		l.top = 0
+	case len(all) - 1:
+		l.top = last
+	}
+	l.top = min(max(l.top, l.at-l.room+1), l.at)
+}
+
+// drawList draws a list, with a mark before its selected line if the arrows move there.
+func (c *Cockpit) drawList(l *list, b box) {
+	for row, shown := range slices.Concat(l.head, l.lines[l.top:min(l.top+l.room, len(l.lines))]) {
+		i, y := l.top+row-len(l.head), b.y+row
+		selected := l == c.list() && i == l.at && shown.selectable()
+		mark := map[bool]string{true: ">", false: " "}[selected]
+		c.text(b.x-1, y, shown.tone, mark+clip(shown.text, b.width))
+		if selected {
+			c.choose(b.x-1, y, b.width+2)
+		}
+		if shown.selectable() {
+			c.spot(box{b.x - 1, y, b.width + 1, 1}, func(int) { c.click(l, i) })
+		}
+	}
+	if hidden := l.hidden(); hidden > 0 { // below all lists is the line for messages
+		more := story.Count(hidden, "more line")
+		c.text(max(b.x+b.width-len(more), 1), c.height-foot, dim, more)
+	}
+}
+
+func (c *Cockpit) click(l *list, i int) {
+	again := c.list() == l && l.at == i
+	if c.page == nil {
+		c.pane = l
+	}
+	if l.at = i; again {
+		c.Key("enter")
+	}
+}
+
+func (c *Cockpit) list() *list {
+	if c.page != nil {
+		return &c.page.list
+	}
+	return c.pane
+}
+
+func (c *Cockpit) scroll(key string) {
+	l := c.list()
+	half := max(l.room/2, 1)
+	l.move(map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pageup": -half, "pagedown": half, " ": half,
+		"ctrl-u": -half, "ctrl-d": half, "g": -everything, "G": everything}[key])
+}
+
+// matching returns the lines that match a filter: a regular expression, or a ! and one that the others match. Case is
+// ignored. Lines that were wrapped are matched as one.
+func matching(all []line, filter string) []line {
+	wanted, not := strings.CutPrefix(filter, "!")
+	if wanted == "" {
+		return all
+	}
+	match, err := regexp.Compile("(?i)" + wanted)
+	if err != nil { // it is incomplete, or plain text such as [soon
+		match = regexp.MustCompile("(?i)" + regexp.QuoteMeta(wanted))
+	}
+	var kept []line
+	for len(all) > 0 {
+		end, text := 1, all[0].text+" "+all[0].long
+		for ; end < len(all) && all[end].rest; end++ {
+			text += " " + strings.TrimSpace(all[end].text)
+		}
+		if match.MatchString(text) != not {
+			kept = append(kept, all[:end]...)
+		}
+		all = all[end:]
+	}
+	if kept == nil {
+		return []line{{tone: dim, text: "Nothing here matches."}}
+	}
+	return kept
+}

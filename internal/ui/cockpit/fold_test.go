@@ -1,0 +1,53 @@
+package cockpit
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/story"
+	"ksim/sim/cluster/truth"
+)
+
+// Names that differ only at their end stay distinct where there is no room for them.
+func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
+	names := []string{"worker-1", "gke-production-default-pool-4b1c9e7a-x1k2", "gke-production-default-pool-4b1c9e7a-p9qz",
+		"gke-production-default-pool-4b1c9e7b-p9qz", "ip-10-0-12-34.eu-central-1.compute.internal",
+		"ip-10-0-13-34.eu-central-1.compute.internal"}
+	var machines []truth.Machine
+	for _, name := range names {
+		machines = append(machines, truth.Machine{Name: name})
+	}
+	require.Equal(t, "worker-1 gke-..c9e7a-x1k2 gke-..c9e7a-p9qz gke-..c9e7b-p9qz ip-..10-0-12-34 ip-..10-0-13-34",
+		nicknames(machines).Replace(strings.Join(names, " ")))
+	require.Equal(t, names[1], nicknames(machines[:1]).Replace(names[1]))
+	parts := []truth.Machine{{Name: "prod-frontend-node-1"}, {Name: "prod-backend-node-1"}}
+	require.Equal(t, "prod-..tend-node-1 prod-..kend-node-1",
+		nicknames(parts).Replace("prod-frontend-node-1 prod-backend-node-1"))
+}
+
+// Many workers have a row for each zone, which says how many are in trouble now and before.
+func TestManyWorkersAreFoldedByZone(t *testing.T) {
+	f := &frame{at: 100, rows: []*row{{name: "cp-1"}}}
+	run := &story.Run{}
+	for i := range crowd + 1 {
+		name := string(rune('a' + i))
+		r := &row{name: name, machine: true, group: "zone " + string(rune('a'+i%2))}
+		run.Changes = append(run.Changes, story.Change{What: "machine", Name: name, State: "up"})
+		if i <= 2 {
+			run.Changes[i].State = "down"
+			r.wrong, r.strip = true, []segment{{from: 40, to: 100, text: []string{"OFF"}}}
+		}
+		f.rows = append(f.rows, r)
+	}
+	f.states = run.States()
+	f.fold()
+	folded := f.folded
+	require.Len(t, folded, 3)
+	require.Equal(t, "zone a: 13 nodes, 2 in trouble", folded[1].name+": "+folded[1].state)
+	require.Equal(t, []segment{{from: 40, to: 100, text: []string{"2 in trouble", "2"}}}, folded[1].strip)
+	f.rows = f.rows[:crowd+1]
+	f.fold()
+	require.Equal(t, f.rows, f.folded)
+}

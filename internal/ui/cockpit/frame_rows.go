@@ -1,0 +1,394 @@
+package cockpit
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// row is a machine, a workload or a probe in the overview.
+type row struct {
+	name, zone string
+	object     string   // for why and describe
+	opens      []string // the view that enter opens
+	itself     string   // the workload: deployment/default/web; object is one of its pods
+	machine    bool
+	processes  []string              // of a machine, when all was well
+	group      string                // of workers: zone a; "": none
+	probe      *runner.TrafficResult // nil: it is none
+	strip      []segment
+	state      string // the current state
+	wide       string // the state with more details, for wide screens; "": no other
+	pods       string // names, for wide screens
+	wrong      bool
+	rank       int // rows with the lowest rank stay when there is no room for all
+}
+
+// Which rows stay when there is no room for all.
+const (
+	rankSelected = iota
+	rankWrong
+	rankControl
+	rankProbe
+	rankWorkload
+	rankWorker
+	rankOther
+)
+
+// segment is a time in which a row had a problem.
+type segment struct {
+	from, to time.Duration
+	text     []string      // the longest form first
+	part     *runner.Spell // draws the share of failed requests; nil: text is drawn
+}
+
+// turns ends the last problem of a row at a time, and begins another, unless it is the same; no text: there is none.
+func (r *row) turns(t, end time.Duration, text ...string) {
+	if n := len(r.strip) - 1; n >= 0 && r.strip[n].to == end {
+		if slices.Equal(r.strip[n].text, text) {
+			return
+		}
+		if r.strip[n].to = t; r.strip[n].from == t {
+			r.strip = r.strip[:n]
+		}
+	}
+	if len(text) > 0 && t < end {
+		r.strip = append(r.strip, segment{from: t, to: end, text: text})
+	}
+}
+
+// during returns the problem that a row had at a time; nil: none.
+func (r *row) during(t time.Duration) *segment {
+	if i := slices.IndexFunc(r.strip, func(s segment) bool { return s.from <= t && t < s.to }); i >= 0 {
+		return &r.strip[i]
+	}
+	return nil
+}
+
+func (f *frame) addMachines() {
+	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // by machine
+	for _, p := range f.pods {
+		if !p.Left() {
+			pods[p.Node] = append(pods[p.Node], p)
+		}
+	}
+	for _, c := range f.run.Changes {
+		if c.What != "leader" {
+			changes[c.Name] = append(changes[c.Name], c)
+		}
+	}
+	for _, m := range f.machines {
+		r := &row{name: m.Name, zone: m.Zone, machine: true, object: "machine/" + m.Name, processes: m.Processes}
+		now := map[string]string{"machine": "up"}
+		for _, c := range changes[m.Name] {
+			now[c.What] = c.State
+			r.turns(f.time(c.T), f.at, problem(now)...)
+		}
+		if now["node"] != "" {
+			r.object, r.opens = "node/"+m.Name, []string{"pods", "--field-selector", onNode + m.Name}
+		}
+		ready, counts, names := number(pods[m.Name], func(p *podRow) bool { return p.ready }), "", []string(nil)
+		for _, p := range pods[m.Name] {
+			names = append(names, p.Nick())
+			counts = ratio(ready, len(names))
+		}
+		lost, fault := now["node"] == "False" || now["node"] == "Unknown", briefly(now["fault"])
+		r.rank, r.state, r.wide = f.serves(m)
+		r.wrong = ready < len(names) || !f.on(m.Name) || lost || fault != "" || r.state == noMember ||
+			r.rank == rankControl && f.etcd.Leader == ""
+		if r.rank == rankWorker {
+			if r.group = "workers"; m.Zone != "" {
+				r.group = "zone " + m.Zone
+			}
+		}
+		switch {
+		case !f.on(m.Name):
+			r.state, r.wide, fault = "off", "", ""
+		case r.rank == rankWorker && counts == "":
+			r.state = map[bool]string{true: "NotReady", false: "no pods"}[lost]
+		case r.wide != "":
+			r.wide = joined(fault, r.wide)
+		}
+		r.state, r.pods = joined(fault, r.state, counts), strings.Join(names, " ")
+		f.rows = append(f.rows, r)
+	}
+}
+
+// problem describes what is wrong with a machine in some state, the longest form first; none: all is well.
+func problem(now map[string]string) (is []string) {
+	off, node, fault := now["machine"] != "up", now["node"], now["fault"]
+	there := node != "" && node != "Deleted"
+	switch {
+	case off && node == "True":
+		return []string{"OFF, unnoticed", "OFF"}
+	case off && there:
+		return []string{"OFF, NotReady", "NotReady", "OFF"}
+	case off:
+		return []string{"OFF"}
+	case node == "Deleted":
+		is = []string{"not in the API", "deleted"}
+	case there && node != "True":
+		is = []string{"NotReady"}
+	case now["cordon"] != "":
+		is = []string{now["cordon"]}
+	case now["api"] == "not ready":
+		is = []string{"API not ready", "no API"}
+	case fault != "":
+		return []string{fault, briefly(fault), "FAULT"}
+	}
+	if fault == "" {
+		return is
+	}
+	return append([]string{is[0] + ", " + fault, is[0] + ", " + briefly(fault)}, is...)
+}
+
+// briefly returns the first two words of a fault: cut off, slow disk.
+func briefly(fault string) string {
+	words := strings.Fields(fault)
+	return strings.TrimSuffix(strings.Join(words[:min(len(words), 2)], " "), ":")
+}
+
+func ratio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
+
+// noMember is the state of a machine whose etcd member does not run.
+const noMember = "etcd is down"
+
+// serves returns what a machine is for, and that with details for wide screens. For a worker, its pods say it.
+func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
+	if f.state("api", machine.Name) != "" {
+		is = "control plane"
+	}
+	for _, m := range f.etcd.Members {
+		if m.Machine != machine.Name {
+			continue
+		}
+		if is = cmp.Or(is, "etcd"); !m.Up {
+			return rankControl, noMember, noMember
+		}
+		does := map[bool]string{true: "LEADER", false: m.Role}[m.Name == f.etcd.Leader]
+		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", does, m.Term, m.Commit)
+		if f.etcd.Leader == "" {
+			is = "no leader"
+		}
+	}
+	var leads []string
+	for _, led := range [][2]string{{"etcd", "etcd"}, {"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
+		if slices.Contains(strings.Fields(f.state("leader", led[0])), machine.Name) {
+			leads = append(leads, led[1])
+		}
+	}
+	if len(leads) > 0 {
+		is = "leads " + strings.Join(leads, ", ")
+		if others := slices.DeleteFunc(leads, func(l string) bool { return l == "etcd" }); len(others) > 0 {
+			wide = joined(wide, "+ "+strings.Join(others, ", "))
+		}
+	}
+	switch balances := slices.Contains(machine.Processes, "haproxy"); {
+	case is != "" && f.state("address", machine.Name) != "":
+		is = strings.Replace("address, "+is, "address, control plane", "has the address", 1)
+		return rankControl, is, joined(wide, "has the shared address")
+	case is != "":
+		return rankControl, is, wide
+	case f.state("node", machine.Name) != "":
+		return rankWorker, "", ""
+	case !balances:
+		return rankOther, "no node", ""
+	case !slices.Contains(machine.Processes, "keepalived"):
+		return rankOther, "load balancer", ""
+	case f.state("address", machine.Name) == "":
+		return rankOther, "load balancer", "load balancer  stands by"
+	}
+	return rankOther, "load balancer", "load balancer  has the shared address"
+}
+
+// addWorkloads adds a row for each workload, with the number of its ready pods.
+func (f *frame) addWorkloads() {
+	families := map[string][]*story.PodLife{} // by namespace and name
+	for _, p := range f.run.Pods {
+		kind, _, _ := strings.Cut(p.Owner, "/")
+		if system(p) || kind == "job" || kind == "" || kind == "node" {
+			continue
+		}
+		key := strings.Split(p.Name, "/")[1] + "/" + p.Family()
+		families[key] = append(families[key], p)
+	}
+	for _, key := range slices.Sorted(maps.Keys(families)) {
+		namespace, name, _ := strings.Cut(key, "/")
+		pods := families[key]
+		r := &row{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, rank: rankWorkload}
+		for _, p := range pods {
+			if p.There() && !p.Leaving() {
+				r.object = p.Name
+			}
+		}
+		workload := f.workload(pods[0].Owner, namespace, name, f.now)
+		if workload != nil {
+			selector, _, _ := story.PartsOf(workload)
+			r.itself = api.EventName(workload)
+			r.opens = []string{"pods", "-n", namespace, "-l", strings.ReplaceAll(metav1.FormatLabelSelector(selector), " ", "")}
+		}
+		steps := f.states.Tallies(pods)
+		last := steps[len(steps)-1]
+		last.T = f.now // the number of replicas may have changed after the last pod
+		for _, is := range append(steps, last) {
+			wanted, dead := is.There, is.Ready-is.Alive
+			if then := f.workload(pods[0].Owner, namespace, name, is.T); then != nil {
+				_, _, wanted = story.PartsOf(then)
+				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // whose status does not count lost nodes
+					wanted = max(wanted, is.There)
+				}
+			}
+			var text []string
+			if r.wrong = is.Alive < wanted; dead > 0 {
+				text = []string{fmt.Sprintf("%s, %d dead", ratio(is.Ready, wanted), dead), fmt.Sprintf("%d dead", dead)}
+			} else if r.wrong {
+				text = []string{ratio(is.Ready, wanted)}
+			}
+			r.turns(f.time(is.T), f.at, text...)
+			if r.state = ratio(is.Alive, wanted); wanted == 0 && workload == nil {
+				r.state = "deleted"
+			}
+		}
+		f.rows = append(f.rows, r)
+	}
+}
+
+// workload returns the workload of an owner at a time: for a ReplicaSet its Deployment, if it has one; nil: it does not
+// exist.
+func (f *frame) workload(owner, namespace, name string, at sim.Time) api.Object {
+	kind, _, _ := strings.Cut(owner, "/")
+	for _, res := range map[string][]*api.Resource{"replicaset": {api.Deployments, api.ReplicaSets},
+		"statefulset": {api.StatefulSets}, "daemonset": {api.DaemonSets}}[kind] {
+		if o := f.history.Object(res, namespace, name, at); o != nil {
+			return o
+		}
+	}
+	return nil
+}
+
+func (f *frame) addProbes() {
+	for i := range f.run.Traffic {
+		t := &f.run.Traffic[i]
+		r := &row{name: t.Name, probe: t, state: "all answered", rank: rankProbe, object: t.Name,
+			opens: []string{"traffic", t.Name}}
+		for _, s := range t.Spells {
+			now := segment{from: s.From, to: min(s.To, f.at), text: []string{"ALL FAIL", "FAIL"}}
+			if s.Failed < s.Sent {
+				now.text[0], now.part = story.Share(&s)+" FAIL", &s
+			}
+			r.strip, r.wrong = append(r.strip, now), s.Open
+			switch since, down := s.Down(f.at); {
+			case !s.Open:
+				r.state = "answered again"
+			case down:
+				r.state = "down " + clock(f.at-since)
+			default:
+				r.state = story.Share(&s) + " fail for " + clock(f.at-s.From)
+			}
+		}
+		for _, silent := range f.run.Silences(t) {
+			r.strip = append(r.strip, segment{from: silent.From, to: silent.To, text: []string{"SILENT"}})
+			if silent.To >= f.at && f.at > 0 {
+				r.wrong, r.state = true, "silent: "+t.From+" "+strings.Replace(silent.State, "has no power", "is off", 1)
+			}
+		}
+		f.rows = append(f.rows, r)
+	}
+}
+
+// lines returns the rows as a list, with what a filter looks at. Unless all are wanted, many workers are folded.
+func (f *frame) lines(all bool) []line {
+	rows := f.folded
+	if all {
+		rows = f.rows
+	}
+	var lines []line
+	for _, r := range rows {
+		words := []string{r.group, r.zone, r.state, r.wide, r.pods}
+		for _, s := range r.strip {
+			words = append(words, s.text...)
+		}
+		lines = append(lines, line{row: r, object: fmt.Sprint(r.rank, r.name), text: r.name,
+			long: strings.Join(words, " ")})
+	}
+	return lines
+}
+
+// crowd is how many workers have rows of their own. chosen: more do not fit beside the other rows.
+const crowd = 24
+
+// fold makes one row of the workers of each zone, if there are many.
+func (f *frame) fold() {
+	groups := map[string][]*row{}
+	for _, r := range f.rows {
+		groups[r.group] = append(groups[r.group], r)
+	}
+	if f.folded = f.rows; len(f.rows)-len(groups[""]) <= crowd {
+		return
+	}
+	f.folded = nil
+	for _, r := range f.rows {
+		if members := groups[r.group]; r.group == "" {
+			f.folded = append(f.folded, r)
+		} else if members[0] == r {
+			f.folded = append(f.folded, f.together(members))
+		}
+	}
+}
+
+// together makes one row of several workers: how many of them there are, and how many were in trouble at each time.
+func (f *frame) together(members []*row) *row {
+	g := &row{name: members[0].group, group: members[0].group, zone: members[0].zone, rank: rankWorker,
+		state: story.Count(len(members), "node")}
+	if n := number(members, func(m *row) bool { return m.wrong }); n > 0 {
+		g.wrong, g.state = true, fmt.Sprintf("%s, %d in trouble", g.state, n)
+	}
+	var moments []time.Duration
+	for _, m := range members {
+		for _, s := range m.strip {
+			moments = append(moments, s.from, s.to)
+		}
+	}
+	slices.Sort(moments)
+	for _, t := range slices.Compact(moments) {
+		if count := number(members, func(m *row) bool { return m.during(t) != nil }); count > 0 {
+			g.turns(t, f.at, fmt.Sprintf("%d in trouble", count), fmt.Sprint(count))
+		} else {
+			g.turns(t, f.at)
+		}
+	}
+	return g
+}
+
+// nicknames shortens long names of machines to their first word and their end, which is as long as it takes to tell
+// them apart: gke-..9e7a-p9qz.
+func nicknames(machines []truth.Machine) *strings.Replacer {
+	const long, longest = 16, 63 // chosen: what a row has room for at 80 columns; RFC 1123: of a host's name
+	machines = slices.Clone(machines)
+	longer := func(a, b truth.Machine) int { return len(b.Name) - len(a.Name) }
+	slices.SortFunc(machines, longer) // one name may begin another
+	for more := 0; ; more++ {
+		var pairs []string
+		for _, m := range machines {
+			host, _, _ := strings.Cut(m.Name, ".")
+			if first := strings.IndexByte(host, '-'); first > 0 && len(m.Name) > long {
+				pairs = append(pairs, m.Name, host[:first]+"-.."+host[max(len(host)-(long-first-3)-more, first+1):])
+			}
+		}
+		if all := slices.Compact(slices.Sorted(slices.Values(pairs))); len(all) == len(pairs) || more == longest {
+			return strings.NewReplacer(pairs...)
+		}
+	}
+}

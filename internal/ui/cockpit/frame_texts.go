@@ -1,0 +1,215 @@
+package cockpit
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+// writeHeadline writes the sentence at the top: what is wrong, whom it hits, and until when.
+func (f *frame) writeHeadline() {
+	f.wrong = len(f.effects)+len(f.faults) > 0
+	cordoned := slices.DeleteFunc(f.those("cordon", "cordoned"), func(name string) bool {
+		return f.state("node", name) == "Deleted"
+	})
+	switch {
+	case len(f.effects) > 0:
+		f.headline, f.about = f.tellEffects(), f.effects[0].Object
+	case len(f.faults) > 0:
+		t := f.faults[0] // nobody has noticed it so far
+		f.headline = []string{sentence(t.Text()), sentence(t.Brief)}
+		if i := slices.IndexFunc(f.next, func(c story.Coming) bool {
+			return c.T < open && slices.Contains(t.Hosts, short(c.Object))
+		}); i >= 0 {
+			first := f.headline[0] + " At " + clock(f.next[i].T) + " " + f.next[i].What + "."
+			f.headline = append([]string{first}, f.headline...)
+		}
+	case len(cordoned) > 0:
+		said := story.Several(cordoned) +
+			story.Say(len(cordoned), " {is cordoned: it gets|are cordoned: they get} no new pods.")
+		f.headline = []string{said + " kubectl uncordon " + strings.Join(cordoned, " ") + " ends that.", said}
+	default:
+		f.headline = []string{"All is well. Choose a machine and press b to break it; u takes it back.",
+			"All is well. b breaks what is chosen, u takes it back.", "All is well."}
+	}
+	if !f.drill.Hides() {
+		return
+	}
+	f.next = f.next[:min(len(f.next), 1)]
+	if f.headline = f.headline[len(f.headline)-1:]; !f.wrong {
+		f.headline = []string{"No failure is visible. The task says what to do.", "No failure is visible."}
+	}
+}
+
+// tellEffects names the faults behind the worst effect, with all that comes from them. The longest form is the first.
+func (f *frame) tellEffects() (forms []string) {
+	worst := f.effects[0]
+	brief := []string{worst.Text(), worst.What, cmp.Or(worst.Brief, worst.What)}
+	if len(worst.Causes) == 0 {
+		return f.reassure([]string{sentence(worst.Explained()), sentence(brief[0]), sentence(brief[2])})
+	}
+	var causes, briefly, effects []string
+	for _, t := range worst.Causes {
+		causes, briefly = append(causes, t.Text()), append(briefly, t.Brief)
+	}
+	other := func(cause *story.Trouble) bool { return !slices.Contains(worst.Causes, cause) }
+	for _, t := range f.effects {
+		if len(t.Causes) > 0 && !slices.ContainsFunc(t.Causes, other) {
+			effects = append(effects, t.Text())
+		}
+	}
+	const most = 3
+	for n := min(len(effects), most); n > 0; n-- {
+		forms = append(forms, sentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
+	}
+	first := worst.Causes[0]
+	if len(causes) == 1 && strings.HasPrefix(first.Fault, "failing ") && first.What != first.Brief {
+		// Why it fails says more than one of its effects.
+		forms = append(forms, sentence(first.What))
+	}
+	for _, effect := range brief {
+		forms = append(forms, sentence(strings.Join(briefly, ", and ")+": "+effect))
+	}
+	if len(causes) > 1 { // one of them alone does not explain it
+		forms = append(forms, sentence(worst.Explained()), sentence(brief[0]), sentence(brief[2]))
+	}
+	return f.reassure(append(forms, sentence(first.Brief)))
+}
+
+// reassure adds a form that ends with "Applications run on." if only the control plane is out of order.
+func (f *frame) reassure(forms []string) []string {
+	missed := func(t *story.Trouble) bool { return t.Rank == story.Users || t.Rank == story.Applications }
+	if f.effects[0].Rank != story.Everything || len(f.pods) == 0 || slices.ContainsFunc(f.effects, missed) {
+		return forms
+	}
+	return append([]string{forms[0] + " Applications run on."}, forms...)
+}
+
+// sentence begins with a capital letter, unless a name stands there, and ends with a full stop.
+func sentence(text string) string {
+	word, _, _ := strings.Cut(text, " ")
+	if slices.Contains([]string{"the", "an", "all", "no", "new", "nothing", "pods"}, word) {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return text + "."
+}
+
+// advise adds the command that mends it, as it was tried.
+func (f *frame) advise(a *session.Advice) {
+	if a == nil || !f.wrong || f.drill.Hides() {
+		return
+	}
+	what := cmp.Or(a.Part, "all is well") + strings.Replace(" in "+clock(a.After), " in 0:00", " at once", 1)
+	if a.Part != "" && clock(a.After) == clock(0) { // which is so already
+		what = "that mends a part"
+	}
+	var with []string
+	for _, form := range f.headline[:max(len(f.headline)-1, 1)] { // the last one does not say whom it hits
+		press := form + " Press a: " + cmp.Or(a.Says, a.Command)
+		with = append(with, press+" ("+what+").", press+".")
+	}
+	f.headline = append(with, f.headline...)
+}
+
+const never, open = story.Never, story.Never - 1
+
+// expect lists what happens next in the played future, and what is still wrong at its end.
+func (f *frame) expect() {
+	f.next = story.Next(f.whole, f.at)
+	played := f.whole.Duration - f.at
+	if played < session.FarSighted {
+		return
+	}
+	steps := slices.ContainsFunc(f.next, func(c story.Coming) bool { return c.Act })
+	now := slices.Concat(f.effects, f.faults)
+	off := func(t *story.Trouble) bool { return t.Fault == story.PowerOff }
+	effects, faults := story.Troubles(f.whole, f.whole, !f.drill.Hides())
+	for _, t := range append(effects, faults...) {
+		why := "after " + clock(played)
+		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
+			why = "needs a command"
+		}
+		if slices.ContainsFunc(now, func(n *story.Trouble) bool { return n.Object == t.Object }) { // else a line above tells
+			f.next = append(f.next, story.Coming{T: open, What: t.Explained(), Setting: why, Rank: t.Rank})
+		}
+	}
+}
+
+// told is what happens at a time.
+type told struct {
+	when  string
+	lines []story.Line
+}
+
+// lay lays out what happens in a number of lines. Each event gets a line, and the last ones get the other lines.
+func (f *frame) lay(events []told, width, room int) []line {
+	laid, free, indent := make([][]line, len(events)), room-len(events), 0
+	for _, e := range events {
+		indent = max(indent, layout.Width(e.when)+2)
+	}
+	for i, e := range slices.Backward(events) {
+		var all []line
+		for _, l := range e.lines {
+			for _, part := range layout.Wrap(f.short(l.Text), max(width-indent, 20)) {
+				text := clip(layout.Pad(e.when, indent)+part, width)
+				all, e.when = append(all, line{tone: l.Tone, text: text, rest: len(all) > 0}), ""
+			}
+		}
+		extra := min(len(all)-1, free)
+		if laid[i], free = all[:1+extra], free-extra; len(all) > 1+extra {
+			all[extra].text = clip(all[extra].text+" …", width)
+		}
+	}
+	return slices.Concat(laid...)
+}
+
+// tell lays out the end of the story in a number of lines.
+func (f *frame) tell(width, room int) []line {
+	events := []told{{when: clock(0)}}
+	for _, text := range f.opening {
+		if !strings.HasPrefix(text, "(") { // a note for the printed story
+			events[0].lines = append(events[0].lines, story.Line{Text: text})
+		}
+	}
+	for _, s := range f.story {
+		lines := slices.Clone(s.Lines)
+		if s.Step != nil {
+			command := strings.TrimSpace(s.Step.Command)
+			text := "$ " + cmp.Or(story.FirstLine(command), s.Step.Name)
+			if name := s.Step.Headline(); strings.Contains(command, "\n") && name != "" { // a longer script
+				text = name
+			}
+			lines = slices.Insert(lines, 0, story.Line{Tone: acted, Text: text})
+		} else if s.Who != "" && len(lines) > 0 {
+			lines[0].Text = layout.Whole(s.Who+"  ") + lines[0].Text
+		}
+		events = append(events, told{clock(s.T), lines})
+	}
+	events = slices.DeleteFunc(events, func(e told) bool { return len(e.lines) == 0 })
+	return f.lay(events[max(len(events)-room, 0):], width, room)
+}
+
+func (f *frame) upcoming(width, room int) []line {
+	var next []told
+	for _, i := range layout.Foremost(room, len(f.next), func(i int) int {
+		return map[bool]int{true: -1, false: int(f.next[i].Rank)}[i == 0] // the first line always stays
+	}) {
+		n := &f.next[i]
+		when, why := map[time.Duration]string{never: "never", open: "still", f.at: "now"}[n.T], n.Setting
+		if n.Value > 0 {
+			why += " " + story.Span(n.Value)
+		}
+		text := strings.TrimSuffix(n.What+" "+layout.Whole("("+why+")"), " ()")
+		when = layout.Pad(cmp.Or(when, "in "+clock(n.T-f.at)), len("in 0:00")) // what comes stays in its column
+		next = append(next, told{when, []story.Line{{Text: text, Tone: toneOf(n.T >= open)}}})
+	}
+	return f.lay(next, width, room)
+}
+
+// everything is more than any list or text has.
+const everything = 1 << 20

@@ -1,0 +1,302 @@
+package cockpit
+
+import (
+	"cmp"
+	"embed"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/text"
+
+	"github.com/dustin/go-humanize"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/shell"
+)
+
+// menu opens the menu of commands for the selected row, or for the marked machines.
+func (c *Cockpit) menu() {
+	f, r := c.frame(), c.selected()
+	title := r.name
+	template, about := f.commandsFor(r)
+	if one, two := c.marked(); len(one) > 0 {
+		marked := slices.Concat(one, two)
+		title, template = strings.Join(marked, ", "), "marked"
+		about = facts{"Names": strings.Join(marked, " "), "Marked": marked, "Here": strings.Join(one, ","),
+			"There": cmp.Or(strings.Join(two, ","), strings.Join(f.outside(one), ","))}
+	}
+	commands := entries(f.written(template, about))
+	if len(commands) == 0 {
+		c.message = "There is no command for this row: choose a machine or a workload with the arrows."
+		return
+	}
+	c.openMenu("What to do with "+title, commands)
+}
+
+// openMenu shows commands, each with what it does.
+func (c *Cockpit) openMenu(title string, entries []line) {
+	c.page = &page{title: title, back: c.page, keys: "menu", look: func(_ *frame, width int) []line {
+		return aligned(slices.Clone(entries), width)
+	}}
+}
+
+// more is the end of an entry with a submenu.
+const more = " ..."
+
+// pick types the selected command of a menu, or opens its submenu. Tab puts the command into the prompt.
+func (c *Cockpit) pick(key string) {
+	switch e := c.page.selected(); {
+	case e == nil: // none matches the filter
+	case e.act != nil:
+		e.act()
+	case len(e.more) > 0:
+		c.openMenu(c.page.title+": "+strings.TrimSuffix(e.object, more), e.more)
+	case key == "tab":
+		c.page = nil
+		c.ask(e.object)
+	default:
+		c.marks, c.page = map[string]int{}, nil
+		c.act(c.atHome(e.object))
+	}
+}
+
+// atHome runs kubectl and etcdctl on the administrator's machine, also when the prompt is on another one.
+func (c *Cockpit) atHome(command string) string {
+	machine, _, elsewhere := strings.Cut(c.session.Place(), ":")
+	program, _, _ := strings.Cut(command, " ")
+	if !elsewhere || machine == "admin" || program != "kubectl" && program != "etcdctl" {
+		return command
+	}
+	return "ssh admin " + printable.Quoted(command)
+}
+
+// mark puts the selected machine on side 1 of a network partition, then on side 2, then on none.
+func (c *Cockpit) mark() {
+	r := c.selected()
+	if !r.machine {
+		c.message = "x marks machines: choose one with the arrows"
+		return
+	}
+	side := (c.marks[r.name] + 1) % 3
+	c.marks[r.name] = side
+	c.message = r.name + []string{" is on no side now",
+		" is on side 1 (x: side 2). b separates the sides or breaks them all.",
+		" is on side 2 (x: no side). b separates the sides or breaks them all."}[side]
+}
+
+// marked returns the marked machines of each side. If only one side has any, it is the first.
+func (c *Cockpit) marked() (one, two []string) {
+	var sides [3][]string
+	for _, m := range c.frame().machines {
+		sides[c.marks[m.Name]] = append(sides[c.marks[m.Name]], m.Name)
+	}
+	if len(sides[1]) == 0 {
+		return sides[2], nil
+	}
+	return sides[1], sides[2]
+}
+
+//go:embed *.txt
+var texts embed.FS // never written to
+
+// facts are what menus.txt and views.txt ask for.
+type facts map[string]any
+
+// written returns the lines of a menu or of a view.
+func (f *frame) written(name string, about facts) []string {
+	var out strings.Builder
+	t := template.New("").Funcs(story.Asked).Funcs(template.FuncMap{"acted": (*session.Session).Acted,
+		"differences": (*session.Session).Differences,
+		"expected":    (*session.Session).Expectations, "faults": faults, "now": f.faultsNow, "clock": clock,
+		"first": story.FirstLine, "bytes": func(n int64) string { return humanize.Bytes(uint64(n)) },
+		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
+		"join":    func(names []string) string { return strings.Join(names, ", ") },
+		"reasons": story.Reasons, "sends": story.Sends,
+		"member": func(machine string) string { // of etcd: the object that explains it
+			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
+		},
+		"left": func(t sim.Time) string { return fmt.Sprintf("%.1f", max(t.Sub(f.now), 0).Seconds()) },
+		"until": func(t time.Duration) string {
+			if t >= f.at {
+				return "now"
+			}
+			return clock(t)
+		}})
+	if err := template.Must(t.ParseFS(texts, "menus.txt", "views.txt")).ExecuteTemplate(&out, name, about); err != nil {
+		panic(err) // the facts do not fit
+	}
+	return slices.DeleteFunc(linesOf(out.String()), func(text string) bool {
+		words := strings.Fields(strings.TrimLeft(text, "- "))
+		return len(words) == 0 || f.drill.Hides() && words[0] == "fault" && !drill.Allows(words[1])
+	})
+}
+
+// systemPod returns a pod of kube-system as an object; "": there is none.
+func (f *frame) systemPod(name string) (object string) {
+	if f.history.Object(api.Pods, "kube-system", name, f.now) != nil {
+		return "pod/kube-system/" + name
+	}
+	return ""
+}
+
+// entries reads the lines of a menu. Headings and submenus without entries are left out.
+func entries(lines []string) (all []line) {
+	var inside []string
+	for _, text := range slices.Backward(lines) {
+		if rest, deeper := strings.CutPrefix(text, "- "); deeper {
+			inside = append([]string{rest}, inside...)
+			continue
+		}
+		e := line{tone: strong, text: text}
+		if command, does, ok := strings.Cut(text, "  # "); ok {
+			e = line{object: command, cells: []string{command, does}, more: entries(inside)}
+		}
+		inside = nil
+		if !e.selectable() && (len(all) == 0 || !all[len(all)-1].selectable()) ||
+			strings.HasSuffix(e.object, more) && len(e.more) == 0 {
+			continue
+		}
+		all = append(all, e)
+	}
+	slices.Reverse(all)
+	return all
+}
+
+// faults returns lines with the faults of some verbs between targets, in the words of fault --help. "": of all verbs.
+func faults(verbs string, targets ...string) string {
+	var lines strings.Builder
+	for _, s := range shell.FaultsOn(targets...) {
+		if verbs == "" || slices.Contains(strings.Fields(verbs), strings.Fields(s.Command)[1]) {
+			fmt.Fprintf(&lines, "%s  # %s\n", s.Command, s.Help)
+		}
+	}
+	return lines.String()
+}
+
+// faultsNow returns lines with the faults of a target that have an effect in the current state of its machines.
+func (f *frame) faultsNow(target string, machines []string) string {
+	verbs := "lose-disk"
+	for _, m := range machines {
+		verbs += map[bool]string{true: " crash reboot pause isolate slow-disk full-disk skew-clock", false: " start"}[f.on(m)]
+		if f.state("fault", m) != "" {
+			verbs += " heal"
+		}
+	}
+	return faults(verbs, target)
+}
+
+// commandsFor returns the menu of a row, and the facts for it.
+func (f *frame) commandsFor(r *row) (template string, about facts) {
+	switch {
+	case r.machine:
+		node, _ := f.history.Object(api.Nodes, "", r.name, f.now).(*corev1.Node)
+		about = facts{"Name": r.name, "Inside": []string{r.name}, "Node": node, "Zone": f.zone(r.zone),
+			"Others": f.named(func(m truth.Machine) bool { return m.Name != r.name })}
+		if f.on(r.name) {
+			about["Processes"] = shell.Killable(r.processes)
+		}
+		return "machine", about
+	case r.group != "":
+		return "zone", f.zone(r.zone)
+	case r.probe != nil:
+		return "probe", f.behind(r.probe)
+	}
+	for _, p := range f.run.Pods {
+		if p.Name == r.object {
+			return "workload", f.ofPod(p)
+		}
+	}
+	return "none", nil
+}
+
+// named returns the names of the machines that fit.
+func (f *frame) named(fits func(m truth.Machine) bool) (names []string) {
+	for _, m := range f.machines {
+		if fits(m) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// zone returns the facts about a zone; "": there is none.
+func (f *frame) zone(name string) facts {
+	if name == "" {
+		return nil
+	}
+	inside := f.named(func(m truth.Machine) bool { return m.Zone == name })
+	return facts{"Name": name, "Inside": inside, "Outside": strings.Join(f.outside(inside), ",")}
+}
+
+// outside names all other machines, by zone if a whole zone is outside.
+func (f *frame) outside(inside []string) (all []string) {
+	for _, m := range f.machines {
+		name := "zone/" + m.Zone
+		if m.Zone == "" || slices.ContainsFunc(f.machines, func(o truth.Machine) bool {
+			return o.Zone == m.Zone && slices.Contains(inside, o.Name)
+		}) {
+			name = m.Name
+		}
+		if !slices.Contains(inside, m.Name) && !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// behind returns the facts about what a probe depends on: an API server, or a Service with one of its pods.
+func (f *frame) behind(t *runner.TrafficResult) facts {
+	about := facts{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
+		"Balancers": f.named(func(m truth.Machine) bool { // not the proxy that a node has for itself
+			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
+				len(m.Addresses) > 0
+		})}
+	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // of shop/web:80
+	namespace, name := parts[len(parts)-2], parts[len(parts)-1]
+	service, ok := f.history.Object(api.Services, namespace, name, f.now).(*corev1.Service)
+	if !ok {
+		return about
+	}
+	about["Service"], about["In"] = name, session.In(namespace)
+	for _, object := range f.history.Objects(api.Pods, f.now) {
+		pod := object.(*corev1.Pod)
+		selects := labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
+		if pod.Namespace == namespace && selects && len(service.Spec.Selector) > 0 && f.on(pod.Spec.NodeName) {
+			about["Pod"], about["Node"] = pod.Name, pod.Spec.NodeName
+			break
+		}
+	}
+	return about
+}
+
+// ofPod returns the facts about a pod and its workload.
+func (f *frame) ofPod(p *story.PodLife) facts {
+	parts := strings.Split(p.Name, "/") // pod/default/web-1
+	namespace := parts[1]
+	about := facts{"Pod": parts[2], "In": session.In(namespace)}
+	w := f.workload(p.Owner, namespace, p.Family(), f.now)
+	if w == nil {
+		return about
+	}
+	selector, template, replicas := story.PartsOf(w)
+	about["Labels"] = metav1.FormatLabelSelector(selector)
+	kind := strings.ToLower(w.GetObjectKind().GroupVersionKind().Kind)
+	if kind != "daemonset" {
+		about["Replicas"], about["More"] = fmt.Sprint(replicas), replicas+2
+	}
+	about["Name"], about["Object"] = w.GetName(), kind+" "+w.GetName()+session.In(namespace)
+	about["Container"] = template.Spec.Containers[0].Name
+	return about
+}

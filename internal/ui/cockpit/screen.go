@@ -1,0 +1,132 @@
+//go:build !js
+
+package cockpit
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/gdamore/tcell/v2"
+
+	"ksim/internal/host/files"
+	"ksim/internal/live/session"
+)
+
+// Fly shows a session on a terminal until its reader quits. It always restores the terminal. Its error comes from the
+// terminal, or is ErrInterrupted.
+func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
+	if err := screen.Init(); err != nil {
+		return err
+	}
+	defer screen.Fini()
+	screen.EnableMouse(tcell.MouseButtonEvents)
+	screen.EnablePaste()
+	told := make(chan os.Signal, 1)
+	signal.Notify(told, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // signal.Stop could block
+	events, quit := make(chan tcell.Event, 64), make(chan struct{})
+	go screen.ChannelEvents(events, quit)
+	defer close(quit)
+	c := New(s, reader)
+	c.Editor = func(program, name, text string) (string, error) {
+		if err := screen.Suspend(); err != nil {
+			return "", err
+		}
+		after, err := files.Edit(program, name, text)
+		return after, errors.Join(err, screen.Resume())
+	}
+	defer func() { reader.Past = c.line.past }()
+	return Drive(c, events, told, func(e tcell.Event) { c.On(screen, e) }, func() { c.Show(screen) })
+}
+
+// ascii stands for the characters that a terminal without Unicode does not have, as with LANG=C. The library would take
+// the terminal's own arrows, which many show as punctuation.
+var ascii = strings.NewReplacer("·", ".", "…", "~", "✓", "+", "✗", "x", "▶", ">", "▁", "1", "▂", "2", "▃", "3",
+	"▄", "4", "▅", "5", "▆", "6", "▇", "7", "█", "8", "↑", "^", "↓", "v", "←", "<", "→", ">")
+
+// Show draws the current state.
+func (c *Cockpit) Show(screen tcell.Screen) {
+	show(screen, c.draw(screen.Size()))
+	if copied := c.Copied(); copied != "" {
+		screen.SetClipboard([]byte(copied))
+	}
+}
+
+func show(screen tcell.Screen, s *canvas) {
+	style := tcell.StyleDefault
+	styles := map[tone]tcell.Style{strong: style.Bold(true), dim: style.Dim(true), bad: style.Foreground(tcell.ColorRed),
+		good: style.Foreground(tcell.ColorGreen), acted: style.Foreground(tcell.ColorOlive), chosen: style.Reverse(true)}
+	unicode := strings.HasPrefix(strings.ToLower(screen.CharacterSet()), "utf") // UTF-8, utf8
+	for i, cell := range s.cells {
+		char := cmp.Or(cell.char, " ")
+		if !unicode {
+			char = ascii.Replace(char)
+		}
+		screen.Put(i%s.width, i/s.width, char, styles[cell.tone])
+	}
+	screen.Show()
+}
+
+// On handles an event of the terminal.
+func (c *Cockpit) On(screen tcell.Screen, event tcell.Event) {
+	switch e := event.(type) {
+	case nil:
+		c.over = true // the terminal is gone
+	case *tcell.EventResize:
+		screen.Sync()
+	case *tcell.EventPaste:
+		if pasted := string(c.pasted); e.Start() {
+			c.pasted = []rune{}
+		} else {
+			c.pasted = nil
+			c.Paste(pasted)
+		}
+	case *tcell.EventKey:
+		switch name := nameOf(e); {
+		case c.pasted != nil:
+			if char, ok := map[string]rune{"enter": '\n', "tab": '\t'}[name]; ok {
+				c.pasted = append(c.pasted, char)
+			} else if e.Key() == tcell.KeyRune {
+				c.pasted = append(c.pasted, e.Rune())
+			}
+		case name == "ctrl-z":
+			suspend(screen)
+		default:
+			c.Key(name)
+		}
+	case *tcell.EventMouse:
+		x, y := e.Position()
+		wheel := map[tcell.ButtonMask]string{tcell.WheelUp: "up", tcell.WheelDown: "down"}[e.Buttons()]
+		if wheel != "" || e.Buttons() == tcell.Button1 {
+			c.Mouse(x, y, wheel)
+		}
+	}
+}
+
+// suspend stops ksim until the shell's fg continues it.
+func suspend(screen tcell.Screen) {
+	if screen.Suspend() == nil {
+		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run() // the whole job, as the terminal does; fails without job control
+		_ = screen.Resume()                                // the next event reports a missing terminal
+	}
+}
+
+// nameOf returns the name that Key takes; "": the key has none.
+func nameOf(e *tcell.EventKey) string {
+	name := strings.ToLower(tcell.KeyNames[e.Key()])
+	name = cmp.Or(map[string]string{"backspace2": "backspace", "pgup": "pageup", "pgdn": "pagedown",
+		"ctrl-j": "enter"}[name], name) // the last is Enter, if typed before the terminal was ready
+	others := strings.Fields("up down left right home end pageup pagedown enter esc tab backspace delete")
+	switch {
+	case e.Key() == tcell.KeyRune && e.Modifiers()&tcell.ModAlt == 0:
+		return string(e.Rune())
+	case slices.Contains(others, name) || strings.HasPrefix(name, "ctrl-"):
+		return name
+	}
+	return ""
+}

@@ -1,0 +1,150 @@
+package cockpit
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gdamore/tcell/v2"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/cluster/truth"
+)
+
+// terminal remembers whether it was restored.
+type terminal struct {
+	tcell.SimulationScreen
+	restored bool
+}
+
+func (t *terminal) Fini() {
+	t.restored = true
+	t.SimulationScreen.Fini()
+}
+
+func TestTheTerminalIsRestoredAfterAPanic(t *testing.T) {
+	screen := &terminal{SimulationScreen: tcell.NewSimulationScreen("UTF-8")}
+	require.Panics(t, func() { _ = Fly(nil, screen, &Reader{}) })
+	require.True(t, screen.restored)
+}
+
+func TestATerminalWithoutUnicodeShowsDotsAndShares(t *testing.T) {
+	screen := tcell.NewSimulationScreen("US-ASCII")
+	require.NoError(t, screen.Init())
+	defer screen.Fini()
+	c := newCanvas(80, 25)
+	c.text(0, 0, plain, "··▄█ web… ↑↓")
+	show(screen, c)
+	cells, _, _ := screen.GetContents()
+	var shown []byte
+	for _, cell := range cells[:12] {
+		shown = append(shown, cell.Bytes...)
+	}
+	require.Equal(t, "..48 web~ ^v", string(shown))
+}
+
+func TestTheLineIsEditedAsInAShell(t *testing.T) {
+	l := &textInput{past: []string{"first", "second"}}
+	for _, step := range []struct{ key, want string }{
+		{"kubectl get pods", "kubectl get pods|"}, {"ctrl-a", "|kubectl get pods"}, {"right", "k|ubectl get pods"},
+		{"é", "ké|ubectl get pods"}, {"backspace", "k|ubectl get pods"}, {"end", "kubectl get pods|"},
+		{"pageup", "kubectl get pods|"}, {"ctrl-l", "kubectl get pods|"},
+		{"ctrl-w", "kubectl get |"}, {"up", "second|"}, {"up", "first|"}, {"up", "first|"}, {"down", "second|"},
+		{"down", "kubectl get |"}, {"left", "kubectl get| "}, {"ctrl-k", "kubectl get|"}, {"ctrl-u", "|"}, {"delete", "|"},
+	} {
+		l.key(step.key)
+		require.Equal(t, step.want, string(l.text[:l.at])+"|"+string(l.text[l.at:]), step.key)
+	}
+}
+
+// While time runs to a goal, a space that is typed belongs to the text. It stops the clock only on the overview.
+func TestTypingDoesNotStopTheClock(t *testing.T) {
+	for _, open := range []string{"prompt", "filter"} {
+		c := &Cockpit{goal: &goal{}, canvas: newCanvas(80, 24), rows: &list{lines: []line{{}}}}
+		c.pane = c.rows
+		c.typing = open
+		for _, key := range []string{"a", " ", "b"} {
+			c.Key(key)
+		}
+		require.Equal(t, "a b", string(c.line.text), open)
+		c.Key("esc")
+		require.NotNil(t, c.goal, open)
+		c.Key(" ")
+		require.Nil(t, c.goal, open)
+	}
+}
+
+func TestTheShareOfFailedRequestsIsAColumnForEachCell(t *testing.T) {
+	spell := runner.Spell{Seconds: []runner.Requests{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
+	s := columns{cells: 4, step: time.Second, end: 4 * time.Second}
+	require.Equal(t, "█▂··", s.shares(&spell, 0, 4))
+}
+
+func TestASceneSaysWhomItIsAbout(t *testing.T) {
+	s := story.Scene{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: acted, Text: "starts again"}}}
+	f := &frame{short: strings.ToLower, story: []story.Scene{s}}
+	require.Equal(t, "3:31  worker-1  starts again", f.tell(80, 1)[0].text)
+}
+
+// Nothing that a command prints is cut at the edge of a narrow screen: on a phone, nobody could reach it.
+func TestWhatDoesNotFitIsFolded(t *testing.T) {
+	for _, c := range []struct{ text, want string }{
+		{"short", "short"},
+		{"  cannot evict the pod: it would violate its budget",
+			"  cannot evict the pod:|    it would violate its|    budget"},
+		{"NAME     READY   STATUS    RESTARTS   AGE\nweb-1    1/1     Running   0          2m",
+			"NAME     READY   STATUS|    RESTARTS   AGE|web-1    1/1     Running|    0          2m"},
+		{"NAME     LABELS   NODE\nweb-1             worker-10\nweb-2    app=web",
+			"NAME     LABELS|    NODE|web-1|    worker-10|web-2    app=web"},
+		{"| ID | STATUS  | PEER ADDRS |\n+----+---------+------------+",
+			"| ID | STATUS|    | PEER ADDRS ||+----+---------|    +------------+"},
+		{"Name:    web\nLabels:  app=web with many words", "Name:    web|Labels:  app=web with|           many words"},
+		{"  " + strings.Repeat("x", 45), "  " + strings.Repeat("x", 24) + "|  " + strings.Repeat("x", 21)},
+	} {
+		var parts []string
+		for _, l := range printed(strings.Split(c.text, "\n"), 26) {
+			parts = append(parts, l.text)
+		}
+		require.Equal(t, c.want, strings.Join(parts, "|"), c.text)
+	}
+}
+
+func TestAFilterKeepsWhatMatchesAndWhatBelongsToIt(t *testing.T) {
+	list := []line{{text: "web-1  Running"},
+		{text: "web-2  Pending", long: "no node is free"}, {text: "1:00  worker-1 is NotReady"},
+		{text: "its pods are", rest: true}, {text: "evicted [soon", rest: true}}
+	for _, c := range []struct{ typed, want string }{
+		{"", "web-1 web-2 1:00 its evicted"}, {"RUNNING", "web-1"}, {"web-[2-9]", "web-2"},
+		{"free", "web-2"}, {"are evicted", "1:00 its evicted"}, {"[soon", "1:00 its evicted"},
+		{"!web", "1:00 its evicted"}, {"!", "web-1 web-2 1:00 its evicted"}, {"db", "Nothing"},
+	} {
+		var words []string
+		for _, l := range matching(list, c.typed) {
+			words = append(words, strings.Fields(l.text)[0])
+		}
+		require.Equal(t, c.want, strings.Join(words, " "), c.typed)
+	}
+}
+
+func TestASecondWithoutRequestsHasNoShareThatFailed(t *testing.T) {
+	s := columns{cells: 3, step: time.Second, end: 3 * time.Second}
+	p := &runner.Spell{Seconds: []runner.Requests{{}, {Sent: 2, Failed: 1}, {Sent: 2, Failed: 2}}}
+	require.Equal(t, "·▄█", s.shares(p, 0, 3))
+}
+
+// A wide character has two cells: none is lost, and what stands behind it does not move.
+func TestWideCharactersHaveTheirPlace(t *testing.T) {
+	c := newCanvas(9, 2)
+	c.text(0, 0, plain, "日本語e\u0301 x")
+	c.text(0, 1, plain, clip("日本語日本語", 8)+"|")
+	require.Equal(t, "日本語e\u0301 x\n日本語…|\n", c.String())
+}
+
+// A new member of etcd is a learner at first: it does not vote, so it does not help when a voter is lost.
+func TestALearnerDoesNotCountForTheQuorum(t *testing.T) {
+	up, all := new(story.Run).States().Voters(&truth.Etcd{Members: []truth.Member{{Name: "cp-1", Machine: "cp-1"},
+		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner"}}})
+	require.Equal(t, []int{1, 2}, []int{up, all})
+}

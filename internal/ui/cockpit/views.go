@@ -1,0 +1,257 @@
+package cockpit
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/source"
+	"ksim/sim/api"
+	"ksim/sim/api/table"
+	"ksim/sim/shell/kubectl"
+)
+
+// open opens a view by the words after a colon.
+func (c *Cockpit) open(words []string) {
+	release, _ := api.ParseRelease(c.session.Report().Kubernetes) // cannot fail: the cluster runs it
+	f, look := c.frame(), map[string]func(*frame, int) []line{"machines": (*frame).machinesView,
+		"story": func(f *frame, width int) []line { return f.tell(width, everything) },
+		"etcd":  c.written, "scenario": c.written, "traffic": c.written}[words[0]]
+	if look != nil && (len(words) == 1 || words[0] == "traffic") {
+		c.page = &page{title: strings.Join(words, " "), look: look, list: list{follow: words[0] == "story"}}
+		return
+	}
+	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil { // as in k9s
+		words = []string{words[0], "-n", words[1]}
+	}
+	if q := parseQuery(words, release); q != nil {
+		c.page = &page{title: "$ " + q.command, look: q.look, list: list{follow: q.resource == api.Events}}
+		return
+	}
+	kind, _, _ := strings.Cut(words[0], "/")
+	known := release.ResourceFor(kind) != nil || len(api.ResourcesIn(kind)) > 0 || strings.Contains(kind, ",")
+	if !known && len(f.history.Objects(api.CustomResourceDefinitions, f.now)) == 0 {
+		c.message = fmt.Sprintf("There is no view %q%s. Type : to see them all.", kind, source.Suggest(kind, viewNames()))
+		return
+	}
+	c.look(c.atHome("kubectl get " + strings.Join(words, " ")))
+}
+
+// openRow opens the pods of a machine or of a workload, or the requests of a probe.
+func (c *Cockpit) openRow() {
+	switch r := c.selected(); {
+	case r.group != "" && !r.machine: // esc folds them again
+		c.rows.filter = regexp.QuoteMeta(r.group) + " "
+		c.rows.at = 0
+	case len(r.opens) > 0:
+		c.open(r.opens)
+	case r.machine:
+		c.inspect("l")
+	default:
+		c.inspect("d")
+	}
+}
+
+// viewNames returns the words that can follow a colon, the most useful ones first.
+func viewNames() []string {
+	names := []string{"pods", "nodes", "deployments", "events", "leases", "machines", "etcd", "story",
+		"scenario", "traffic"}
+	for _, acted := range []bool{true, false} {
+		for _, r := range api.Resources() {
+			if r.Modelled == acted && !slices.Contains(names, r.Plural) {
+				names = append(names, r.Plural)
+			}
+		}
+	}
+	return append(names, "until", "note", "save", "tries", "name", "clients")
+}
+
+// completions returns what the text before the cursor can end with, and the offset at which that begins.
+func completions(s *session.Session, typed string) (at int, words []string) {
+	view, looks := strings.CutPrefix(typed, ":")
+	switch {
+	case !looks:
+		return s.Shell().Complete(typed)
+	case !strings.Contains(view, " "):
+		return 1, slices.DeleteFunc(viewNames(), func(name string) bool { return !strings.HasPrefix(name, view) })
+	}
+	const command = "kubectl get "
+	at, words = s.Shell().Complete(command + view)
+	return at - len(command) + 1, words
+}
+
+func (f *frame) machinesView(width int) []line {
+	lines := []line{heading("NAME", "ZONE", "POWER", "SINCE", "NODE", "PODS READY")}
+	for _, r := range f.rows {
+		if !r.machine {
+			continue
+		}
+		power, node := map[bool]string{true: "on", false: "OFF"}[f.on(r.name)], f.state("node", r.name)
+		node = cmp.Or(map[string]string{"True": "Ready", "False": "NotReady", "Unknown": "NotReady"}[node], node, "-")
+		does := strings.TrimPrefix(joined(cmp.Or(r.wide, r.state), r.pods), "off") // as in the column POWER
+		lines = append(lines, line{object: r.object, tone: toneOf(r.wrong), cells: []string{r.name, cmp.Or(r.zone, "-"),
+			power, clock(f.time(f.states.At("machine", r.name, f.now).T)), node, strings.TrimSpace(does)}})
+	}
+	return aligned(lines, width)
+}
+
+// written draws the view of views.txt that the page is named after. A probe may follow.
+func (c *Cockpit) written(f *frame, width int) []line {
+	name, about, _ := strings.Cut(c.page.title, " ")
+	if d := c.session.Drill; name == "scenario" && d.Hides() {
+		return taskOf(d, width)
+	}
+	up, all := f.states.Voters(&f.etcd)
+	return spoken(f.written(name, facts{"Run": f.run, "At": f.at, "Next": f.next, "Named": about, "Session": c.session,
+		"Asks": c.secret() != never, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.Majority(all),
+		"Spare": up - story.Majority(all)}), width)
+}
+
+var bars = regexp.MustCompile(` *\| *`)
+
+// spoken lays out the text of a view.
+func spoken(text []string, width int) (all []line) {
+	tones := map[byte]tone{'#': strong, '!': bad, '+': good, '~': dim}
+	var table []line
+	for _, said := range append(text, "") {
+		if len(said) > 1 && said[1] == '|' {
+			cells := bars.Split(said[1:], -1)
+			table = append(table, line{tone: tones[said[0]], header: table == nil, object: cells[1], cells: cells[2:]})
+			continue
+		}
+		if len(table) > 1 { // not only its headings
+			all = append(all, aligned(table, width)...)
+		}
+		if table = nil; len(said) > 1 || said != "" && all != nil {
+			all = append(all, wrapped([]line{{tone: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
+		}
+	}
+	return all
+}
+
+// query is a kubectl get that is answered from the history, for any time.
+type query struct {
+	command   string
+	resource  *api.Resource
+	namespace string // "": all
+	name      string
+	selector  labels.Selector
+	node      string // of pods; "": any
+	wide      bool
+	minor     int
+}
+
+// onNode is the field selector for the pods of a node.
+const onNode = "spec.nodeName="
+
+// parseQuery reads the words after a colon: deploy -n shop. nil: kubectl itself has to answer.
+func parseQuery(words []string, release *api.Release) *query {
+	q := &query{resource: release.ResourceFor(words[0]), minor: release.Minor}
+	flags := pflag.NewFlagSet("get", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.StringVarP(&q.namespace, "namespace", "n", "", "")
+	all := flags.BoolP("all-namespaces", "A", false, "")
+	selector, output := flags.StringP("selector", "l", "", ""), flags.StringP("output", "o", "", "")
+	fields := flags.String("field-selector", "", "")
+	if q.resource == nil || flags.Parse(words[1:]) != nil || flags.NArg() > 1 || *output != "" && *output != "wide" {
+		return nil
+	}
+	var onlyNode bool
+	var err error
+	q.node, onlyNode = strings.CutPrefix(*fields, onNode)
+	q.selector, err = labels.Parse(*selector)
+	if err != nil || *fields != "" && (!onlyNode || q.resource != api.Pods) {
+		return nil
+	}
+	q.wide, q.name, q.command = *output == "wide", flags.Arg(0), "kubectl get "+strings.Join(words, " ")
+	if q.resource.Namespaced && q.namespace == "" && !*all {
+		q.command += " -A"
+	}
+	return q
+}
+
+// look draws the output of kubectl get at the time shown. Pods also have their true state, and a narrow screen leaves
+// out the least useful columns.
+func (q *query) look(f *frame, width int) []line {
+	objects := slices.DeleteFunc(slices.Clone(f.history.Objects(q.resource, f.now)), func(o api.Object) bool {
+		pod, is := o.(*corev1.Pod)
+		return q.namespace != "" && o.GetNamespace() != q.namespace || q.name != "" && o.GetName() != q.name ||
+			is && q.node != "" && pod.Spec.NodeName != q.node || !q.selector.Matches(labels.Set(o.GetLabels()))
+	})
+	if len(objects) == 0 && q.namespace != "" && f.history.Object(api.Namespaces, "", q.namespace, f.now) == nil {
+		return []line{{text: "There is no namespace " + q.namespace + "."}}
+	} else if len(objects) == 0 {
+		return []line{{text: "No resources found"}}
+	}
+	if q.resource == api.Events {
+		slices.SortStableFunc(objects, func(a, b api.Object) int { return kubectl.LastSeen(a).Compare(kubectl.LastSeen(b)) })
+	}
+	lines := []line{heading()}
+	for _, o := range objects {
+		lines = append(lines, line{object: api.EventName(o), tone: toneOf(f.troubled(o))})
+	}
+	add := func(header string, cell func(row int) string) {
+		lines[0].cells = append(lines[0].cells, strings.ToUpper(header))
+		for i := range objects {
+			lines[1+i].cells = append(lines[1+i].cells, printable.Line(cell(i)))
+		}
+	}
+	if q.resource.Namespaced && q.namespace == "" && (width >= 110 || q.resource != api.Events) {
+		add("namespace", func(i int) string { return objects[i].GetNamespace() })
+	}
+	t := table.Make(q.resource, objects, f.run.Date(f.at), q.minor)
+	for column, c := range t.ColumnDefinitions {
+		spare := width < 70 && (strings.EqualFold(c.Name, "age") || strings.EqualFold(c.Name, "restarts"))
+		if (c.Priority == 0 || q.wide) && !spare {
+			add(c.Name, func(i int) string { return fmt.Sprint(cmp.Or(t.Rows[i].Cells[column], any("<none>"))) })
+		}
+	}
+	switch q.resource {
+	case api.Leases:
+		add("renewed", func(i int) string { age, _ := f.renewed(objects[i]); return age })
+		add("ends", func(i int) string { _, ends := f.renewed(objects[i]); return ends })
+	case api.Pods:
+		add("really", func(i int) string { return f.really(objects[i].(*corev1.Pod)) })
+	}
+	return aligned(lines, width)
+}
+
+// renewed returns the age of a lease's last renewal, and when the lease expires.
+func (f *frame) renewed(o api.Object) (renewed, ends string) {
+	lease := o.(*coordinationv1.Lease)
+	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
+		return "-", "-"
+	}
+	age := f.run.Date(f.at).Sub(lease.Spec.RenewTime.Time)
+	if ends = "ENDED"; age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
+		ends = "in " + clock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
+	}
+	return clock(age) + " ago", ends
+}
+
+func (f *frame) troubled(o api.Object) bool {
+	switch o := o.(type) {
+	case *corev1.Pod:
+		return o.Status.Phase != corev1.PodSucceeded && (f.really(o) != "runs" || story.WaitsFor(o) != "")
+	case *corev1.Node:
+		return f.state("node", o.Name) != "True"
+	case *coordinationv1.Lease:
+		_, ends := f.renewed(o)
+		return ends == "ENDED"
+	case *corev1.Event:
+		return o.Type == corev1.EventTypeWarning
+	}
+	return false
+}

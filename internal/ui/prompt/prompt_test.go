@@ -1,0 +1,135 @@
+package prompt
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+// fingers type lines; "^D" is Ctrl-D.
+type fingers struct{ lines []string }
+
+func (f *fingers) line(string) (string, error) {
+	line := f.lines[0]
+	if f.lines = f.lines[1:]; line == "^D" {
+		return "", io.EOF
+	}
+	return line, nil
+}
+
+const (
+	sandbox = "ksim: 1\nname: small\ncluster: {topology: single, workers: 1}\n"
+	exam    = sandbox + "timeLimit: 5m\ngrade: [{name: on, points: 1, finally: 'machines[\"worker-1\"].up'}]\n"
+)
+
+// talk has a person type lines, and returns what they see. In the exam, they repair a cluster.
+func talk(t *testing.T, sc string, lines ...string) (string, *Prompt) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(sc)})
+	require.NoError(t, err)
+	options := session.Options{Seed: 1}
+	if sc == exam {
+		options.Drill, options.Word = "drill", "small.yaml"
+	}
+	f, err := session.New(s, options)
+	require.NoError(t, err)
+	t.Cleanup(f.Close)
+	var out bytes.Buffer
+	p := &Prompt{Session: f, Streams: &cli.Streams{Out: &out, Err: &out, Getenv: func(string) string { return "" }}}
+	typed := &fingers{lines}
+	p.talk(typed)
+	assert.Empty(t, typed.lines)
+	return out.String(), p
+}
+
+func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
+	out, _ := talk(t, sandbox, "ssh cp-1", "hostname", "sudo -i", "if true", "^D", "^D", "hostname", "^D",
+		"hostname", "^D")
+	assert.Equal(t, "cp-1\nbash: syntax error: unexpected end of file\nlogout\ncp-1\n"+
+		"logout\nConnection to cp-1 closed.\nadmin\n\n", out)
+}
+
+// What was typed into a command, or changed in an editor, is part of the saved session. What was undone is not.
+func TestASavedSessionReplays(t *testing.T) {
+	t.Setenv("KUBE_EDITOR", "sed -i s/first/1st/")
+	play := func(p *Prompt) *runner.Result {
+		again, err := scenario.Parse(scenario.Source{Name: "saved", Data: p.Session.Save()})
+		require.NoError(t, err)
+		_, result, err := runner.Play(again, runner.Options{})
+		require.NoError(t, err)
+		return result
+	}
+	out, p := talk(t, sandbox, "cat > note", "first", "second", "^D", "vi note",
+		"read -r word; cat note; echo $word", "hello", "^D")
+	assert.Equal(t, "1st\nsecond\nhello\n\n", out)
+	assert.Equal(t, "1st\nsecond\nhello\n", play(p).Steps[2].Stdout)
+
+	out, p = talk(t, sandbox, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
+		"fault crash worker-1", "sleep 60", "undo", "undo", "ssh -t cp-1 vi other", "ssh cp-1 cat note other", "^D")
+	assert.Equal(t, "logout\nConnection to cp-1 closed.\n"+
+		"undone: sleep 60\nundone: fault crash worker-1\n1st\n1st\n\n", out)
+	assert.Equal(t, p.Session.Run.Report().Log.Digest(), play(p).Digest)
+}
+
+// Somebody who is new types help first: it must not scroll away, and must name what only ksim has.
+func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
+	out, _ := talk(t, sandbox, "help", "^D")
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	assert.Less(t, len(lines), 24)
+	for _, line := range lines {
+		assert.Less(t, utf8.RuneCountInString(line), 80, line)
+	}
+	for _, command := range []string{"fault crash", "wait ", "why ", "save ", "undo ", "kubectl ", "ssh "} {
+		assert.Contains(t, out, "\n  "+command)
+	}
+	out, _ = talk(t, sandbox, "help save", "help wait", "grep --help", "help all", "help nothing", "save --help", "^D")
+	assert.Contains(t, out, "usage: save FILE")
+	assert.Contains(t, out, "Usage: wait TIME")
+	assert.Contains(t, out, "Usage: grep [-i]")
+	assert.Contains(t, out, "\n  journalctl ")
+	assert.Contains(t, out, `no command "nothing"`)
+	assert.NotContains(t, out, "saved")
+}
+
+// A drill of half an hour is not lost by a slip: the first Ctrl-D at its prompt only says what the next one does.
+func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
+	out, p := talk(t, exam, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
+	assert.Contains(t, string(p.Session.Save()), "- done\n", "who reads the session knows that it is whole")
+	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
+	assert.Contains(t, out, "Connection to cp-1 closed.\nadmin\n")
+	out, _ = talk(t, exam, "ssh cp-1", "exit", "exit", "hostname", "exit", "exit")
+	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
+}
+
+// Nobody types any more when the time is up, not even in the middle of a command.
+func TestTheTimeLimitEndsTheDrillOfAPerson(t *testing.T) {
+	out, p := talk(t, exam, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
+	assert.Contains(t, out, "why does not work in a drill")
+	assert.Contains(t, out, "0:20 of 5:00 left")
+	assert.NotContains(t, out, "late")
+	assert.Equal(t, "5:00 of 5:00 root@admin:~# ", p.prompt())
+}
+
+// A command may take the times that it names before ksim takes it for one that never ends.
+func TestCommandsNameHowLongTheyTake(t *testing.T) {
+	for command, want := range map[string]time.Duration{
+		"kubectl delete pod web-7c-5s87c":                      0,
+		"wait 1h30m":                                           90 * time.Minute,
+		"sleep 30 && sleep 2m":                                 150 * time.Second,
+		"kubectl drain worker-1 --timeout=30s":                 30 * time.Second,
+		"kubectl drain worker-1 --grace-period 20 --timeout=5": 25 * time.Second,
+		"sleep 99999999999999999999":                           100 * 365 * 24 * time.Hour,
+	} {
+		assert.Equal(t, want, timesIn(command), command)
+	}
+}

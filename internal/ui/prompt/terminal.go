@@ -1,0 +1,93 @@
+package prompt
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/peterh/liner"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/ui/cli"
+)
+
+// terminal is a reader with line editing, completion with tab, and a history that ctrl-r searches.
+type terminal struct {
+	*liner.State
+	past          []string          // what was typed, oldest first
+	usual, editor liner.ModeApplier // of the terminal: while commands run, and while a line is typed
+}
+
+func newTerminal(s *session.Session) *terminal {
+	t := &terminal{past: History(), usual: cli.Got(liner.TerminalMode())}
+	t.State = liner.NewLiner() // which changes the mode
+	t.editor = cli.Got(liner.TerminalMode())
+	t.SetCtrlCAborts(true)
+	t.SetMultiLineMode(true)
+	t.SetBeep(false)
+	t.SetTabCompletionStyle(liner.TabPrints)
+	t.SetWordCompleter(func(line string, pos int) (head string, words []string, tail string) {
+		head, tail = string([]rune(line)[:pos]), string([]rune(line)[pos:])
+		from, words := s.Shell().Complete(head)
+		if len(words) == 0 {
+			return "", nil, ""
+		}
+		for i, word := range words {
+			words[i] = printable.Line(word)
+		}
+		if len(words) == 1 && !strings.HasSuffix(words[0], "/") {
+			words[0] += " "
+		}
+		return head[:from], words, tail
+	})
+	for _, line := range t.past {
+		t.AppendHistory(line)
+	}
+	return t
+}
+
+// line implements reader. Lines that a command reads have no prompt, and are no history.
+func (t *terminal) line(prompt string) (string, error) {
+	if err := t.editor.ApplyMode(); err != nil {
+		return "", err
+	}
+	defer func() { _ = t.usual.ApplyMode() }() // the terminal is gone, or as it was
+	text, err := t.Prompt(prompt)
+	if err == nil && prompt != "" && strings.TrimSpace(text) != "" {
+		t.AppendHistory(text)
+		t.past = append(t.past, text)
+	}
+	return text, err
+}
+
+// historyFile is where commands are saved for later sessions; "" if there is no place for it.
+func historyFile() string {
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "ksim", "history")
+}
+
+// History returns the commands of earlier sessions, oldest first.
+func History() []string {
+	text, err := os.ReadFile(historyFile())
+	if err != nil { // there is none yet
+		return nil
+	}
+	return strings.Split(strings.TrimRight(string(text), "\n"), "\n")
+}
+
+// SaveHistory saves commands for later sessions, but none of several lines, which would be read as several commands,
+// and none that only the cockpit understands.
+func SaveHistory(commands []string) {
+	commands = slices.DeleteFunc(slices.Compact(slices.Clone(commands)), func(c string) bool {
+		return c == "" || c[0] == ':' || strings.Contains(c, "\n")
+	})
+	text := strings.Join(commands[max(len(commands)-liner.HistoryLimit, 0):], "\n") + "\n"
+	if file := historyFile(); file != "" && os.MkdirAll(filepath.Dir(file), 0o755) == nil {
+		_ = os.WriteFile(file, []byte(text), 0o600) // without it the next session has no history
+	}
+}

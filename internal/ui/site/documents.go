@@ -1,0 +1,132 @@
+package site
+
+import (
+	"bytes"
+	"cmp"
+	"io/fs"
+	"path"
+	"regexp"
+	"strings"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/parser"
+
+	"ksim/docs"
+	"ksim/internal/ui/cli"
+)
+
+// document is one of the project's documents, as a page. Those of the guide are the chapters of the course.
+type document struct {
+	file        string // in docs
+	Path, Title string // of its page
+	markdown    string // below the title
+	first       string // what the cockpit of a chapter opens with: the cluster that its first ksim shell opens
+	*theme             // the lessons and drills of a chapter; nil: it is none
+}
+
+// documentsOf returns the documents that belong on a site with the whole library, the chapters of the guide first.
+func documentsOf() (all []*document) {
+	add := func(file, folder string) *document {
+		_, text, _ := strings.Cut("\n"+string(cli.Got(docs.Files.ReadFile(file))), "\n# ")
+		d := &document{file: file, Path: folder + strings.TrimSuffix(path.Base(file), ".md")}
+		d.Title, d.markdown, _ = strings.Cut(text, "\n")
+		all = append(all, d)
+		return d
+	}
+	for _, file := range cli.Got(fs.Glob(docs.Files, "guide/[0-9]*.md")) {
+		d := add(file, "guide/")
+		d.first = sandbox
+		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
+			part := parts.FindStringSubmatch(shell[0])
+			d.first = opens(part[3], part[4])
+		}
+	}
+	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md",
+		"decisions.md", "experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
+		add(file, "docs/")
+	}
+	return all
+}
+
+var (
+	comment = regexp.MustCompile("(?m)^<!-- .* -->$") // says how the text below it was made
+	link    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
+	// command is one of ksim's, in a sentence or in a block of its own.
+	command = regexp.MustCompile("`" + ksim + "`|(?m)^```\n" + ksim + "\n```$")
+	parts   = regexp.MustCompile(ksim)
+)
+
+const ksim = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
+
+// render turns a document into HTML. Links lead to other pages of the site, and so do commands that one of them runs.
+func (w *writer) render(d *document) template.HTML {
+	text := link.ReplaceAllStringFunc(comment.ReplaceAllString(d.markdown, ""), func(text string) string {
+		part := link.FindStringSubmatch(text)
+		to := w.pageOf(path.Join(path.Dir(d.file), part[2]))
+		switch {
+		case part[2] == "":
+			return text
+		case part[2] == "guide/README.md", part[2] == "README.md":
+			return "[" + part[1] + "](../../course/index.html" + part[3] + ")"
+		case to == "": // it is not on the site
+			return part[1]
+		}
+		return "[" + part[1] + "](../../" + to + part[3] + ")"
+	})
+	text = command.ReplaceAllStringFunc(text, func(text string) string {
+		part := parts.FindStringSubmatch(text)
+		if to := w.runs(part[2], part[3], part[4], d.theme != nil); to != "" {
+			return "[`" + part[1] + "`](" + to + ")"
+		}
+		return text
+	})
+	var out bytes.Buffer
+	reader := goldmark.New(goldmark.WithExtensions(extension.Table),
+		goldmark.WithParserOptions(parser.WithAutoHeadingID()))
+	cli.Check(reader.Convert([]byte(text), &out))
+	return template.HTML(fitting.Replace(out.String()))
+}
+
+// fitting lets what is wide scroll on a phone, and tells screen readers of no empty headings.
+var fitting = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
+	"</table>", "</table></div>", "<th></th>", "<td></td>")
+
+// pageOf returns where the site has a file of docs; "": nowhere.
+func (w *writer) pageOf(file string) string {
+	if file == "guide/README.md" {
+		return "course/index.html"
+	}
+	if path.Ext(file) == ".svg" {
+		w.files["docs/"+file] = cli.Got(docs.Files.ReadFile(file))
+		return "docs/" + file
+	}
+	for _, d := range w.documents {
+		if d.file == file {
+			return d.Path + "/index.html"
+		}
+	}
+	return ""
+}
+
+// opens returns the moment that ksim shell opens.
+func opens(scenario, at string) string {
+	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
+}
+
+// runs returns where a document leads for a command, its scenario and a time; "": nowhere. A chapter has a cockpit.
+func (w *writer) runs(command, scenario, at string, cockpit bool) string {
+	folder := map[string]string{"learn": "course/", "drill": "drills/", "run": "scenarios/", "list": "scenarios/"}[command]
+	to := strings.ReplaceAll(folder+scenario+"/index.html", "//", "/")
+	switch {
+	case w.files[to] != nil:
+		return "../../" + to
+	case w.built == nil || command != "shell" && command != "play":
+		return ""
+	}
+	if to = "#" + opens(scenario, at); !cockpit {
+		to = "../../lab/index.html" + to
+	}
+	return to
+}

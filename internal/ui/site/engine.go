@@ -1,0 +1,105 @@
+package site
+
+import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"ksim/internal/ui/cli"
+)
+
+// engine is the program as it runs in a reader's browser: cmd/ksim-wasm, with what a worker needs to start it.
+type engine struct {
+	Path  string // of its folder in the site: old pages keep the engine that they came with
+	MB    int
+	files map[string][]byte
+}
+
+// parts are the files of an engine that are no part of this program. The worker unpacks the first one itself, so web
+// servers need not know what it is.
+const program, glue = "engine.data", "wasm_exec.js"
+
+// newEngine returns the engine that lies beside this program, as in a release, or builds it from source, packed with a
+// level of gzip. Its error says why there is none.
+func newEngine(s *cli.Streams, level int) (*engine, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", program))
+	starter, missing := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", glue))
+	if errors.Join(err, missing) != nil {
+		if packed, starter, err = build(s, level); err != nil {
+			return nil, err
+		}
+	}
+	e := &engine{MB: (len(packed) + 500_000) / 1_000_000}
+	e.Path = fmt.Sprintf("engine/%x/", sha256.Sum256(packed))[:len("engine/")+8] + "/"
+	e.files = map[string][]byte{e.Path + program: packed, e.Path + glue: starter,
+		e.Path + "worker.js": cli.Got(assets.ReadFile("worker.js"))}
+	return e, nil
+}
+
+// rarelyRun are packages in which a run spends little time. Without inlining in them, the engine is 1 MB smaller.
+const rarelyRun = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
+github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
+github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
+k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
+cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile ksim/sim/gateway
+ksim/sim/api/discovery ksim/internal/report/pages`
+
+// build compiles the engine with Go, in the folder of ksim's source: where this program was built, or else the current
+// one.
+func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
+	const source = "ksim/cmd/ksim-wasm"
+	_, here, _, _ := runtime.Caller(0) // no path after go build -trimpath
+	here = filepath.Dir(here)
+	if _, gone := os.Stat(here); gone != nil || !filepath.IsAbs(here) {
+		here = ""
+	}
+	command := func(args ...string) *exec.Cmd {
+		c := exec.Command("go", args...)
+		c.Dir = here
+		return c
+	}
+	ask := func(args ...string) (string, error) {
+		answer, err := command(args...).Output()
+		return string(bytes.TrimSpace(answer)), err
+	}
+	root, err := ask("env", "GOROOT")
+	if _, found := ask("list", "-find", "-tags", "js", source); errors.Join(err, found) != nil {
+		return nil, nil, errors.New("it comes with a release, and Go can build it in the folder of ksim's source")
+	}
+	s.Note("building the engine; the first time, this takes a few minutes")
+	folder, err := os.MkdirTemp("", "ksim-engine-*")
+	if err != nil {
+		return nil, nil, err
+	}
+	defer os.RemoveAll(folder)
+	file := filepath.Join(folder, "engine.wasm")
+	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
+	for pattern := range strings.FieldsSeq(rarelyRun) {
+		args = append(args, "-gcflags="+pattern+"=-l")
+	}
+	compile := command(append(args, source)...)
+	compile.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0")
+	if said, err := compile.CombinedOutput(); err != nil {
+		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(said))
+	}
+	if starter, err = os.ReadFile(filepath.Join(root, "lib", "wasm", glue)); err != nil {
+		return nil, nil, err
+	}
+	wasm, err := os.ReadFile(file)
+	var out bytes.Buffer
+	w := cli.Got(gzip.NewWriterLevel(&out, level))
+	cli.Got(w.Write(wasm)) // memory takes it
+	err = errors.Join(err, w.Close())
+	return out.Bytes(), starter, err
+}

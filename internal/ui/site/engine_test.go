@@ -1,0 +1,345 @@
+package site
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/host/files"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cli"
+)
+
+var every = flag.Bool("every", false, "every scenario is played in the engine, not only five")
+
+// built is the engine, compiled once for all tests.
+var built = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
+
+func TestTheEngineHasAtMost18MB(t *testing.T) {
+	thorough.Skip(t)
+	e, err := built()
+	require.NoError(t, err)
+	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+program]))
+	require.NoError(t, err)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed) // a site packs it at least as well
+	_, err = io.Copy(w, wasm)
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+	assert.LessOrEqual(t, packed.Len(), 18_000_000)
+}
+
+// inNode runs the worker as a browser does, and prints the digest of each scenario that is named.
+const inNode = `
+import fs from 'node:fs'
+import vm from 'node:vm'
+const {exit} = process, [,, folder, ...names] = process.argv, read = name => fs.readFileSync(folder + '/' + name)
+const waiting = new Map()
+globalThis.importScripts = name => vm.runInThisContext(String(read(name)))
+globalThis.fetch = async name => new Response(read(name))
+globalThis.postMessage = text => {
+  const {ready, of, digest, wrong} = JSON.parse(text)
+  if (wrong) throw new Error(wrong)
+  if (ready) next()
+  if (of) {
+    console.log(of, digest)
+    next()
+  }
+}
+const next = () => names.length ? onmessage({data: JSON.stringify({film: names.shift()})}) : exit()
+vm.runInThisContext(String(read('worker.js')))
+`
+
+// TestARunInTheTabIsTheSame compares digests with those of runs outside of a browser.
+func TestARunInTheTabIsTheSame(t *testing.T) {
+	thorough.Skip(t)
+	node, err := exec.LookPath("node")
+	if err != nil {
+		t.Skip("Node.js is not installed: the engine is not tried")
+	}
+	e, err := built()
+	require.NoError(t, err)
+	folder := t.TempDir()
+	for name, text := range e.files { // any order: each is a file
+		require.NoError(t, os.WriteFile(filepath.Join(folder, filepath.Base(name)), text, 0o644))
+	}
+	script := filepath.Join(folder, "run.mjs")
+	require.NoError(t, os.WriteFile(script, []byte(inNode), 0o644))
+	names := []string{"node-failure", "quorum-loss", "expired-certificates", "no-space", "node-repair"}
+	if *every {
+		names = scenario.Builtins()
+	}
+	said, err := exec.Command(node, append([]string{script, folder}, names...)...).CombinedOutput()
+	require.NoError(t, err, string(said))
+	lines := strings.Split(strings.TrimSpace(string(said)), "\n")
+	require.Len(t, lines, len(names), string(said))
+	for i, line := range lines {
+		source, err := scenario.Builtin(names[i])
+		require.NoError(t, err)
+		s, err := scenario.Parse(source)
+		require.NoError(t, err)
+		_, result, err := runner.Play(s, runner.Options{})
+		require.NoError(t, err)
+		assert.Equal(t, names[i]+" "+result.Digest, line)
+	}
+}
+
+// helpers are for scripts that do what a reader does.
+const helpers = `<script>
+const see = what => fetch('/seen', {method: 'POST', body: JSON.stringify(what)})
+const trouble = []
+addEventListener('error', event => trouble.push(event.message))
+addEventListener('unhandledrejection', event => trouble.push(String(event.reason)))
+const text = () => document.querySelector('.cockpit').innerText
+const until = async want => {
+  for (let i = 0; !text().includes(want); i++) {
+    if (i > 1200) throw await see([...trouble, 'waits for ' + want, document.body.innerText])
+    await new Promise(done => setTimeout(done, 50))
+  }
+  return text()
+}
+const type = command => {
+  document.querySelector('.command input').value = command
+  document.querySelector('.command').requestSubmit()
+}
+const start = async () => {
+  document.querySelector('.lab button').click()
+  while (document.querySelector('.command').hidden) await new Promise(done => setTimeout(done, 50))
+}
+</script>`
+
+// read opens a page of a site in headless Chromium, runs a script in it, and returns what that says it has seen.
+func read(t *testing.T, pages map[string][]byte, path, script string) (seen []string) {
+	t.Helper()
+	browser, err := exec.LookPath("chromium")
+	if err != nil {
+		t.Skip("Chromium is not installed: the page is not tried")
+	}
+	said := make(chan []byte, 1)
+	served := handler(pages)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/seen" {
+			text, _ := io.ReadAll(r.Body)
+			said <- text
+			return
+		}
+		if r.Method != http.MethodGet { // nothing that the reader has goes anywhere
+			said <- []byte(`["the page has sent something"]`)
+		}
+		if r.URL.Path == "/axe.js" {
+			http.ServeFile(w, r, os.Getenv("AXE"))
+			return
+		}
+		served.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	page, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "#")
+	text := string(pages[page+"index.html"])
+	require.NotEmpty(t, text, page)
+	pages[page+"index.html"] = []byte(strings.Replace(text, "</html>", helpers+"<script>"+script+"</script></html>", 1))
+	defer func() { pages[page+"index.html"] = []byte(text) }()
+	profile, err := os.MkdirTemp("", "ksim")
+	require.NoError(t, err)
+	defer os.RemoveAll(profile) // as far as it can: the browser's children may end later than the browser
+	ctx, stop := context.WithCancel(t.Context())
+	run := exec.CommandContext(ctx, browser, "--headless", "--disable-gpu", "--user-data-dir="+profile,
+		"--disable-background-networking", "--remote-debugging-port=0", server.URL+path)
+	if os.Geteuid() == 0 { // Chromium refuses to run as root with its sandbox
+		run.Args = append(run.Args, "--no-sandbox")
+	}
+	run.Cancel, run.WaitDelay = func() error { return run.Process.Signal(os.Interrupt) }, 10*time.Second
+	require.NoError(t, run.Start())
+	defer func() { stop(); _ = run.Wait() }()
+	select {
+	case text := <-said:
+		require.NoError(t, json.Unmarshal(text, &seen))
+	case <-time.After(5 * time.Minute):
+		t.Fatal("the page has said nothing")
+	}
+	return seen
+}
+
+// whole is a site with an engine and an exam, made once for all tests.
+var whole = sync.OnceValues(func() (map[string][]byte, error) {
+	e, err := built()
+	if err != nil {
+		return nil, err
+	}
+	work := cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard})
+	o := &Site{built: e}
+	return o.build(work, o.scenariosIn([]string{"node-failure", exam}, "")), nil
+})
+
+// exam has node-repair, and another drill.
+const exam = "testdata/exam.yaml"
+
+// TestEveryPage opens each page of the library's site and of an exam's. None has an error or asks another host for
+// something, and all follow the rules of axe-core, if AXE names its axe.min.js.
+func TestEveryPage(t *testing.T) {
+	thorough.Skip(t)
+	if os.Getenv("AXE") == "" {
+		t.Log("AXE is not set: the rules for accessible pages are not tried")
+	}
+	e, err := built()
+	require.NoError(t, err)
+	pages := (&Site{built: e}).build(cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard}), scenario.Builtins())
+	ofExam, err := whole()
+	require.NoError(t, err)
+	pages["exam/index.html"] = ofExam["exam/index.html"]
+	var paths []string
+	for _, name := range slices.Sorted(maps.Keys(pages)) {
+		if path, isPage := strings.CutSuffix(name, "index.html"); isPage {
+			paths = append(paths, "/"+path)
+			pages[name] = bytes.Replace(pages[name], []byte("<title>"), []byte(watcher+"<title>"), 1)
+		}
+	}
+	require.Greater(t, len(paths), 2*len(scenario.Builtins()))
+	pages["tour/index.html"] = []byte("<html><body></body></html>")
+	for some := range slices.Chunk(paths, 50) {
+		list, err := json.Marshal(some)
+		require.NoError(t, err)
+		assert.Empty(t, read(t, pages, "/tour/", fmt.Sprintf(tour, list, os.Getenv("AXE") != "")))
+	}
+}
+
+// watcher is the first script of a page. It notes errors of scripts, and files that cannot be loaded.
+const watcher = `<script>
+window.faults = []
+addEventListener('error', event => faults.push(event.message ?? 'not loaded: ' + event.target.outerHTML), true)
+addEventListener('unhandledrejection', event => faults.push(String(event.reason)))
+</script>`
+
+// tour opens a list of pages in turn, and reports their faults. Its second parameter says whether axe-core is there.
+const tour = `(async () => {
+  const loaded = (element, parent) => new Promise(done => { element.onload = done; parent.append(element) })
+  for (const path of %s) {
+    const frame = Object.assign(document.createElement('iframe'), {src: path, width: 1280, height: 800})
+    await loaded(frame, document.body)
+    const page = frame.contentWindow, {faults} = page
+    if (%t) {
+      await loaded(Object.assign(page.document.createElement('script'), {src: '/axe.js'}), page.document.head)
+      const {violations} = await page.axe.run({resultTypes: ['violations']})
+      faults.push(...violations.map(v => v.help + ': ' + v.nodes[0].html))
+    }
+    const foreign = page.performance.getEntriesByType('resource').filter(r => new URL(r.name).origin !== origin)
+    trouble.push(...[...faults, ...foreign.map(r => 'asks for ' + r.name)].map(fault => path + ': ' + fault))
+    frame.remove()
+  }
+})().catch(error => trouble.push(String(error))).then(() => see(trouble))`
+
+// TestOnesOwnClusterStaysInThePage gives the first page a real cluster. It tells what a zone takes with it, and asks
+// the server for nothing but the files of the site.
+func TestOnesOwnClusterStaysInThePage(t *testing.T) {
+	thorough.Skip(t)
+	pages, err := whole()
+	require.NoError(t, err)
+	cluster, err := files.Read("../../../internal/scenario/dump/testdata/cluster.yaml.gz", files.Most)
+	require.NoError(t, err)
+	pages["cluster.yaml"] = cluster
+	defer delete(pages, "cluster.yaml")
+	seen := read(t, pages, "/", `(async () => {
+  const given = new DataTransfer(), yaml = await (await fetch('cluster.yaml')).text()
+  given.items.add(new File([yaml], 'cluster.yaml'))
+  const file = own.querySelector('input')
+  file.files = given.files
+  file.dispatchEvent(new Event('change'))
+  while (!own.querySelector('table')) await new Promise(done => setTimeout(done, 50))
+  own.querySelector('h3 + p button').click()
+  const watched = await until('are off')
+  const asked = performance.getEntriesByType('resource').map(entry => new URL(entry.name))
+  see([...trouble, own.querySelector('h3').innerText, own.querySelector('tbody tr').innerText, watched,
+    ...asked.filter(url => url.origin !== location.origin || url.search).map(String)])
+})()`)
+	require.Len(t, seen, 3)
+	assert.Contains(t, seen[2], "cp-1 and worker-1..8 are off", "the loss can be watched")
+	assert.Regexp(t, `Without zone/a: \d+ workloads without any pod`, seen[0])
+	assert.Contains(t, seen[1], "0 of 3")
+}
+
+// TestAnExamInATab: what is typed in a drill comes back to the exam's page, whose file ksim grade takes.
+func TestAnExamInATab(t *testing.T) {
+	thorough.Skip(t)
+	pages, err := whole()
+	require.NoError(t, err)
+	seen := read(t, pages, "/exam/", `(async () => {
+  if (!location.search) return location.replace('?student=ann')
+  if (sheet.hidden) document.getElementById('who').requestSubmit()
+  const done = document.getElementById('hand-in')
+  if (done.href) return see([...trouble, sheet.innerText, await (await fetch(done.href)).text()])
+  const drill = document.createElement('iframe')
+  drill.src = sheet.querySelector('[data-drill=node-repair] a').href
+  drill.width = drill.height = 900
+  document.body.append(drill)
+  drill.onload = async () => {
+    const find = what => drill.contentDocument.querySelector(what)
+    const until = async what => { while (!what()) await new Promise(done => setTimeout(done, 50)) }
+    find('.lab button').click()
+    await until(() => !find('.command').hidden)
+    find('.command input').value = 'ssh worker-1 hostname'
+    find('.command').requestSubmit()
+    await until(() => JSON.stringify(localStorage).includes('run: ssh worker-1 hostname')) // it is kept at once
+    find('.command input').value = 'done'
+    find('.command').requestSubmit()
+    await until(() => find('.saved a'))
+    location.reload()
+  }
+})()`)
+	require.Len(t, seen, 2)
+	assert.Contains(t, seen[0], "90 of 90 minutes are left.")
+	assert.Contains(t, seen[0], "7 points ✓ done")
+	typed, err := drill.Read("ann.yaml", []byte(seen[1]))
+	require.NoError(t, err)
+	result, err := cli.ExamOf(exam, false).Grade(typed, drill.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, drill.SeedOf("ann", "week-7"), result.Seed)
+	assert.Equal(t, "not begun", result.Grade[0].Saw)
+	assert.Contains(t, result.Grade[1].Saw, "is not Ready")
+}
+
+// TestTheCockpitInATab opens a moment by its link, breaks more, and repairs the cluster of a drill for a grade.
+func TestTheCockpitInATab(t *testing.T) {
+	thorough.Skip(t)
+	pages, err := whole()
+	require.NoError(t, err)
+	seen := read(t, pages, "/lab/#node-failure@2:00", `(async () => {
+  await start()
+  await until('node-failure  2:00')
+  type('fault crash cp-1')
+  see([...trouble, await until('cp-1 and worker-1 are off')])
+})()`)
+	require.Len(t, seen, 1)
+	assert.Contains(t, seen[0], "etcd 2/3 !")
+
+	seen = read(t, pages, "/drills/node-repair/", `(async () => {
+  await start()
+  await until('worker-1 is NotReady')
+  type('ssh worker-1 systemctl enable --now kubelet')
+  type('wait 1m')
+  await until('nodes 4/4')
+  type('done')
+  see([...trouble, await until('PASSED')])
+})()`)
+	require.Len(t, seen, 1)
+	assert.NotContains(t, seen[0], "NOT PASSED")
+}

@@ -1,0 +1,65 @@
+package site
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"path"
+	"runtime"
+	"strings"
+	"time"
+
+	"ksim/internal/ui/cli"
+)
+
+// serve shows the site on this machine, and opens a browser, until the program is interrupted.
+func serve(s *cli.Streams, pages map[string][]byte) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	cli.Refuse(err != nil, "--open: %v", err)
+	address := "http://" + listener.Addr().String() + "/"
+	fmt.Fprintf(s.Out, "The site is at %s until you press Ctrl-C.\n", address)
+	open := map[string][]string{"darwin": {"open"}, "windows": {"rundll32", "url.dll,FileProtocolHandler"}}[runtime.GOOS]
+	if open == nil {
+		open = []string{"xdg-open"}
+	}
+	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // it is no desktop
+		s.Note("no browser was found here; open the address in yours")
+	}
+	server := &http.Server{Handler: localOnly(handler(pages)), ReadHeaderTimeout: time.Minute}
+	cli.Must(server.Serve(listener))
+}
+
+// localOnly refuses requests for other hosts than this machine. Otherwise a foreign web page could read the site by
+// pointing its own DNS name at 127.0.0.1.
+func localOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := (&url.URL{Host: r.Host}).Hostname()
+		if !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {
+			http.Error(w, "this site is served only as 127.0.0.1 or localhost", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func handler(pages map[string][]byte) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name := strings.TrimPrefix(path.Clean(r.URL.Path), "/")
+		if strings.HasSuffix(r.URL.Path, "/") {
+			name = path.Join(name, "index.html")
+		}
+		if text, there := pages[name]; there {
+			http.ServeContent(w, r, name, time.Time{}, strings.NewReader(string(text)))
+			return
+		}
+		if _, there := pages[path.Join(name, "index.html")]; there {
+			// The request's own path could begin with //, which names another host.
+			folder := strings.TrimSuffix("/"+name, "/") + "/"
+			http.Redirect(w, r, folder, http.StatusFound)
+			return
+		}
+		http.NotFound(w, r)
+	})
+}

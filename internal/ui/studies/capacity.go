@@ -1,0 +1,166 @@
+package studies
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+// capacityText is what whatif.txt says of the capacity after each loss.
+type capacityText struct {
+	Rows      []capacityRow
+	Obstacles []*reason
+}
+
+// capacityRow is a row of the table, and the sentences below it.
+type capacityRow struct {
+	Lost, CPU, Memory, Pods, NoRoom, More, InTheWay string
+	Notes                                           []string
+	Run                                             string // with more nodes
+}
+
+// capacities describes the cases that have a capacity, in the order of their names.
+func (t *outlookText) capacities() {
+	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.Case) bool { return c.Capacity == nil })
+	slices.SortFunc(cases, func(a, b *whatif.Case) int { return strings.Compare(a.Lost, b.Lost) })
+	var each []*reason // one for each workload or budget
+	for _, c := range cases {
+		k := c.Capacity
+		row := capacityRow{Lost: c.Name(), CPU: ratio(k.CPU), Memory: ratio(k.Memory) + "Gi", Pods: ratio(k.Pods),
+			NoRoom: "-", More: moreNodes(k), InTheWay: inTheWay(k), Notes: t.notes(k)}
+		if k.NoRoom > 0 {
+			row.NoRoom, row.Run = layout.Whole(story.Count(k.NoRoom, "pod")), k.Run
+		}
+		t.Capacity.Rows = append(t.Capacity.Rows, row)
+		for _, o := range k.Obstacles {
+			name := short(o.Workload)
+			if o.Claim != "" {
+				name += " with the claim " + o.Claim
+			}
+			note(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
+		}
+	}
+	for _, c := range cases {
+		for _, b := range c.Capacity.Budgets {
+			why := "budget: this PodDisruptionBudget allows no drain until the lost pods are back"
+			if b.Before {
+				why = "budget: this PodDisruptionBudget allows no drain, with or without the loss"
+			}
+			note(&each, why+b.Name, why, b.Name, c.Name())
+		}
+	}
+	slices.SortStableFunc(each, func(a, b *reason) int {
+		return strings.Compare(strings.ToLower(a.Why), strings.ToLower(b.Why))
+	})
+	for _, r := range each {
+		where := strings.Join(r.Cases, "; ")
+		if len(r.Cases) == len(cases) && len(cases) > 2 {
+			where = "every row"
+		}
+		note(&t.Capacity.Obstacles, r.Why+where, r.Why, r.Names[0], where)
+	}
+}
+
+// ratio writes what is requested and what is left: 91/84. Small amounts keep a decimal.
+func ratio(a whatif.Amount) string {
+	scale := 1.0
+	if max(a.Requested, a.Left) < 100 {
+		scale = 10
+	}
+	return fmt.Sprintf("%.10g/%.10g", math.Round(a.Requested*scale)/scale, math.Round(a.Left*scale)/scale)
+}
+
+// moreNodes says how many nodes are needed in which zones.
+func moreNodes(k *whatif.Capacity) string {
+	var zones []string
+	for _, a := range k.Add {
+		zones = including(zones, a.Zone)
+	}
+	text := fmt.Sprint(k.MoreNodes)
+	switch {
+	case slices.ContainsFunc(k.Obstacles, func(o whatif.Obstacle) bool { return o.Rule == "control plane" }):
+		return "unknown"
+	case !k.Least:
+		text = "about " + text
+	}
+	if slices.Sort(zones); zones != nil {
+		text += " in " + strings.Join(zones, ", ")
+	}
+	return text
+}
+
+// inTheWay names the rules that more nodes do not cure.
+func inTheWay(k *whatif.Capacity) string {
+	var rules []string
+	for _, o := range k.Obstacles {
+		rules = including(rules, layout.Whole(o.Rule))
+	}
+	if slices.Sort(rules); len(k.Budgets) > 0 {
+		rules = append(rules, layout.Whole(story.Count(len(k.Budgets), "budget")))
+	}
+	return cmp.Or(strings.Join(rules, ", "), "-")
+}
+
+// addition describes new nodes: 2 like worker-1 (large) in b.
+func addition(a whatif.Addition) string {
+	text := fmt.Sprintf("%d like %s", a.Nodes, node(a.CopyOf))
+	if a.Pool != "" {
+		text += " (" + a.Pool + ")"
+	}
+	if a.Zone != "" {
+		text += " in " + a.Zone
+	}
+	return text
+}
+
+// notes explains a row: which pods wait for what, and which nodes help.
+func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
+	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	var names, lacks, nodes []string
+	for _, w := range k.Waiting {
+		names, lacks = including(names, short(w.Workload)), including(lacks, w.Rule)
+	}
+	enough := true
+	for _, a := range slices.Concat([]whatif.Amount{k.CPU, k.Memory, k.Pods}, k.Extended) {
+		enough = enough && a.Requested <= a.Left
+		if a.Name != "" && (a.Requested > a.Left || slices.Contains(lacks, a.Name)) {
+			say("Pods request %.15g %s, and the nodes that are left have %.15g.", a.Requested, a.Name, a.Left)
+		}
+	}
+	if k.Preempted > 0 {
+		say("The scheduler preempts %s of lower priority.", story.Count(k.Preempted, "pod"))
+	}
+	if k.NoRoom > 0 {
+		say("No room for %s (%s).", layout.Some(names, 3), strings.Join(lacks, ", "))
+	}
+	if k.NoRoom > 0 && enough {
+		say("The totals are enough, but the free room is in small pieces or on nodes that these pods cannot use.")
+	}
+	if !enough && k.CPU.Stuck+k.Memory.Stuck > 0 {
+		say("Other obstacles hold back %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
+			story.Count(k.Stuck, "pod"), k.CPU.Stuck, k.Memory.Stuck)
+	}
+	if k.Settled > t.For.Seconds() && !k.Fits {
+		say("Counted after %s, when the cluster has replaced what it can.", span(k.Settled))
+	}
+	if k.Pending > 0 {
+		say("The table leaves out %s that had no node before the loss, although such pods take room on new nodes.",
+			story.Count(k.Pending, "pod"))
+	}
+	for _, a := range k.Add {
+		nodes = append(nodes, addition(a))
+	}
+	switch {
+	case nodes != nil && k.Least:
+		say("Add %s; one fewer is not enough:", layout.Some(nodes, len(nodes)))
+	case nodes != nil:
+		say("The search stopped after %d runs, at %s:", k.Runs, layout.Some(nodes, len(nodes)))
+	}
+	return all
+}

@@ -1,0 +1,143 @@
+package studies
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/proof"
+	"ksim/internal/teach/shrink"
+	"ksim/internal/ui/cli"
+)
+
+// Check is what `ksim check` is asked.
+type Check struct {
+	cli.Request
+	Seeds  int
+	Output cli.Choice
+}
+
+// checked is `ksim check -o json` for one scenario.
+type checked struct {
+	Scenario     string        `json:"scenario"`
+	File         string        `json:"file,omitempty"` // none: it is built in
+	Seeds        int           `json:"seeds"`
+	Verdict      string        `json:"verdict"`
+	Expectations int           `json:"expectations"`
+	Questions    int           `json:"questions"`
+	Solutions    int           `json:"solutions"`
+	Wrong        int           `json:"wrong"`
+	Faults       []proof.Fault `json:"faults"`
+	// Warnings do not fail the check.
+	Warnings []source.Problem `json:"warnings"`
+}
+
+// Do tests by playing whether scenarios teach what they say, and reports where they do not.
+func (o *Check) Do(s *cli.Streams, words []string) {
+	words = cli.Unfold(words)
+	for _, word := range words {
+		cli.Refuse(cli.HasObjects(word), "%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",
+			word)
+	}
+	work := cli.NewWork(s)
+	o.AsWritten = true
+	loaded := o.LoadWhole(s, words...)
+	cases := make([]proof.Case, len(loaded))
+	for i := range loaded {
+		in := &loaded[i]
+		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.Believed())
+		cli.Warn(s.Err, in.Warnings)
+		cases[i] = proof.Case{Scenario: in.Scenario, Whole: make([]*proof.Played, o.Seeds)}
+	}
+	cli.Must(examine(work, cases))
+	var all []*checked
+	for i := range cases {
+		all = append(all, report(&cases[i], &loaded[i]))
+	}
+	if o.Output == "json" {
+		cli.WriteDocuments(s.Out, "json", all)
+	} else {
+		tell(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all)
+	}
+	cli.Verdict(!slices.ContainsFunc(all, func(c *checked) bool { return c.Verdict != runner.Pass }))
+}
+
+// examine plays all scenarios, with all their seeds, side by side.
+func examine(work *cli.Work, cases []proof.Case) error {
+	seeds := len(cases[0].Whole)
+	ended := make([]atomic.Int64, len(cases)) // plays with steps
+	return work.Each(seeds*len(cases), "runs", func(i int) (err error) {
+		c, n := &cases[i/seeds], i%seeds
+		seed := c.Scenario.OwnSeed() + uint64(n)
+		c.Whole[n], err = proof.Play(c.Scenario, seed, work.Look)
+		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Whole, nil) { // it has all results
+			if err = c.PlayIdle(work.Look); err == nil {
+				err = c.PlayTricks(work.Look)
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("%s with seed %d: %w", c.Scenario.Name, seed, err)
+		}
+		return nil
+	})
+}
+
+func report(c *proof.Case, in *cli.Input) *checked {
+	r := &checked{Scenario: in.Name, File: in.File(), Seeds: len(c.Whole), Verdict: runner.Pass,
+		Expectations: len(in.Expect), Questions: len(in.Questions), Solutions: len(in.Solutions),
+		Wrong: len(in.Scenario.Wrong), Faults: []proof.Fault{}, Warnings: in.Warnings}
+	for _, f := range c.Faults() {
+		if f.Seed != 0 {
+			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Play, printable.Quoted(in.Word), f.Seed)
+		}
+		r.Verdict, r.Faults = runner.Fail, append(r.Faults, f)
+	}
+	return r
+}
+
+// Shrink is what `ksim shrink` is asked.
+type Shrink struct {
+	cli.Request
+	Output cli.File // of the result; none: standard output
+}
+
+// Do looks for the smallest scenario that still fails in the same way, and writes it.
+func (o *Shrink) Do(s *cli.Streams, words []string) {
+	work := cli.NewWork(s)
+	o.AsWritten = true
+	loaded := o.LoadWhole(s, words...)
+	in := loaded[0]
+	o.Output.Check(loaded)
+	var tried atomic.Int64
+	stop := s.Progress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
+	var small *shrink.Smaller
+	seed := in.Moment.Seed
+	err := cli.Safely(func() {
+		small = cli.Got(shrink.File(in.Scenario, seed, func(n int) {
+			tried.Store(int64(n))
+			work.Look(0)
+		}))
+	})
+	stop()
+	cli.Refuse(errors.Is(err, shrink.ErrPasses), "%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
+		"%s --runs 50 looks for a seed)", in.Word, seed, printable.Quoted(in.Word))
+	cli.Must(err)
+	before, after := small.Before, small.After
+	s.Note("%q still fails: %s", small.Fails, small.Detail)
+	s.Note("left: %d of %s, %d of %s, %s of %s", after.Steps, story.Count(before.Steps, "step"), after.Machines,
+		story.Count(before.Machines, "machine"), scenario.Clock(after.Length), scenario.Clock(before.Length))
+	write := func(w io.Writer) { cli.Got(w.Write(small.Text)) }
+	if o.Output.Path == "" {
+		write(cli.Exact(s.Out, s.OutTerm))
+	}
+	o.Output.Write(write)
+}

@@ -1,0 +1,85 @@
+package studies
+
+import (
+	"bytes"
+	"compress/gzip"
+	_ "embed"
+	"encoding/json"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/plan/outage"
+	"ksim/internal/plan/review"
+	"ksim/internal/ui/cli"
+)
+
+// Recorded has the results of the runs behind Decisions, packed, in the format of a shard. Playing them takes minutes,
+// so they are part of the source. After a change to the simulation, record them again:
+//
+//	go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update
+//
+// Without -update, that command checks them.
+//
+//go:embed recorded.jsonl.gz
+var Recorded []byte // never written to
+
+// Decision is a comparison that people ask for. The site has a page for it, and docs/decisions.md quotes it.
+type Decision struct {
+	Name string // of its page
+	*review.Document
+}
+
+// usual is the topology that most decisions have in common, so that they share its runs.
+const usual = "stacked-3-two-balancers"
+
+// asked lists the decisions. Two failures at the same time triple the runs and add less than a minute a year, so they
+// are played only where the design is about them.
+var asked = []struct {
+	name, question, topologies, set string
+	failures                        int
+}{
+	{"one-or-three", "One control plane node with backups, or three?", "single " + usual, "", 1},
+	{"one-balancer-or-two", "One load balancer or two?", "stacked-3 " + usual, "", 1},
+	{"stacked-or-external", "Stacked or external etcd?", usual + " external-3+3-two-balancers", "", 2},
+	{"distant-zones", "How far apart may the zones be?", usual, "network.betweenZones=1ms,5ms,25ms", 1},
+	{"slow-disks", "How slow may the disks of etcd be?", usual, "disk.fsync=1ms,10ms,100ms", 1},
+	{"fast-failover", "Should dead nodes be noticed after 16 seconds instead of 50?", usual,
+		"flags.kube-controller-manager.node-monitor-grace-period=50s,16s", 1},
+	{"own-balancers", "Which load balancer, on machines of our own?",
+		usual + " stacked-3-keepalived stacked-3-kube-vip stacked-3-per-node", "", 1},
+	{"dns-or-cloud", "Is DNS round robin or a cloud's load balancer as good?", usual + " stacked-3-dns stacked-3-aws", "",
+		1},
+}
+
+// decisionBudget is the --budget of decisions. chosen: all of them together are recorded in less than ten minutes.
+const decisionBudget = 10 * time.Second
+
+// Decisions returns the decisions. It plays only the runs that a recording lacks, and also returns a new recording
+// with exactly the runs that were needed.
+func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte) {
+	known, used := newResults(), map[string]json.RawMessage{}
+	if recording != nil {
+		known.read("recorded.jsonl.gz", cli.Got(io.ReadAll(cli.Got(gzip.NewReader(bytes.NewReader(recording))))))
+	}
+	for _, a := range asked {
+		o := &Topologies{Failures: a.failures, Budget: decisionBudget, Set: strings.Fields(a.set), Question: a.question}
+		o.saw = func(run string, seen *outage.Observation) {
+			used[run] = cli.Got(json.Marshal(seen))
+			known.runs[run] = used[run]
+		}
+		d := o.compare(s, strings.Fields(a.topologies), func([]string) { o.known = known })
+		all = append(all, Decision{a.name, d})
+	}
+	lines := []any{header{Ksim: "recorded", Command: []string{"topology", "compare"}}}
+	for _, run := range slices.Sorted(maps.Keys(used)) {
+		lines = append(lines, map[string]any{"run": run, "result": used[run]})
+	}
+	var packed bytes.Buffer
+	writer := gzip.NewWriter(&packed)
+	cli.WriteDocuments(writer, "jsonl", lines)
+	cli.Check(writer.Close())
+	return all, packed.Bytes()
+}

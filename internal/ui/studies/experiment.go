@@ -1,0 +1,195 @@
+package studies
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/host/files"
+	"ksim/internal/plan/experiment"
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+// experiment writes a scenario for a real cluster, with the timeline that its runs predict.
+func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
+	given := s.Command.Flags().Changed
+	for _, flag := range []string{"output", "html", "junit", "verbose"} {
+		cli.Refuse(given(flag), "--experiment writes its own document; it does not go with --%s", flag)
+	}
+	cli.Refuse(len(loaded) > 1, "--experiment: want one scenario, but got %d", len(loaded))
+	in := loaded[0]
+	cli.Warn(s.Err, in.Warnings)
+	runs := make([]*experiment.Recording, experiment.Seeds)
+	if given("runs") {
+		cli.Refuse(o.Runs < 2, "--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
+		runs = make([]*experiment.Recording, o.Runs)
+	}
+	record := func(i int) (err error) {
+		runs[i], err = experiment.Record(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
+			Until: *cmp.Or(o.Until, &in.Moment.At), Progress: work.Look})
+		return err
+	}
+	write := func(runs []*experiment.Recording) string {
+		timeline, err := experiment.Predict(in.Source, runs)
+		cli.Refuse(err != nil, "%s cannot be an experiment: %v", in.Word, err)
+		document, err := experiment.Write(runs, timeline)
+		cli.Refuse(err != nil, "%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
+		return document
+	}
+	err := record(0)
+	if errors.As(err, new(*runner.StuckError)) || errors.As(err, new(*runner.RefusedError)) {
+		cli.Exit(cli.ExitFailed, "%s: %v", in.Word, err)
+	}
+	cli.Must(err)
+	write(runs[:1]) // what cannot be translated is refused before the other runs
+	cli.Must(work.Each(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }))
+	cli.Got(io.WriteString(cli.Exact(s.Out, s.OutTerm), write(runs)))
+}
+
+// Verify is what `ksim verify` is asked.
+type Verify struct {
+	Filename, Machine []string
+	Start             string
+	Until             *time.Duration
+	Output            cli.Choice
+}
+
+// Do compares what was observed with the timeline.
+func (o *Verify) Do(s *cli.Streams, words []string) {
+	read := func(file string) []byte {
+		if file == "-" {
+			return cli.Got(files.Text(s.In, files.Most))
+		}
+		data, err := files.Read(file, files.Most)
+		cli.Refuse(err != nil, "%s: %s", file, files.Reason(err))
+		return data
+	}
+	inputs := slices.Concat(o.Filename, words[1:])
+	cli.Refuse(len(inputs) == 0, "ksim verify: want what was observed, as in -f events.json probes.log")
+	hints := experiment.Hints{Until: o.Until, Machines: map[string]string{}}
+	for _, pair := range o.Machine {
+		name, real, _ := strings.Cut(pair, "=")
+		cli.Refuse(name == "" || real == "", "--machine: %q, want NAME=NODE, as worker-1=node-a", pair)
+		hints.Machines[real] = name
+	}
+	if o.Start != "" {
+		var err error
+		hints.Start, err = experiment.ReadTime(o.Start)
+		cli.Refuse(err != nil, "--start: %v", err)
+	}
+	timeline, seen := cli.Got(experiment.ReadTimeline(words[0], read(words[0]))), experiment.NewObservation()
+	for _, file := range inputs {
+		cli.Check(seen.Read(file, read(file)))
+	}
+	report := cli.Got(experiment.Verify(timeline, seen, hints))
+	if o.Output == "json" {
+		cli.WriteJSON(s.Out, report)
+	} else {
+		tellVerdicts(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, timeline, report)
+	}
+	cli.Verdict(report.Verdict == runner.Pass)
+}
+
+func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report) {
+	if r.TimeZero.IsZero() {
+		page.Say("Time zero is not known: %s.", r.FoundBy)
+	} else {
+		page.Say("Time zero is %s, from %s.", r.TimeZero.UTC().Format("2006-01-02T15:04:05.0Z"), r.FoundBy)
+	}
+	for _, note := range r.Notes {
+		page.Say("%s", note)
+	}
+	headings := map[string]string{"": "Must not happen, except as expected above"}
+	for _, step := range t.Steps {
+		headings[step.ID] = strings.TrimSuffix("After "+step.ID+": "+step.Run, ": ")
+	}
+	rows, counts, failed := [][]string{{"", "", "", "EXPECTED", "OBSERVED", "VERDICT"}}, map[string]int{}, 0
+	for i, row := range r.Entries {
+		if i == 0 || row.Step != r.Entries[i-1].Step {
+			rows = append(rows, []string{headings[row.Step]})
+		}
+		rows = append(rows, []string{sign(row), row.ID, about(row), expected(row), inTenths(row.Observed), row.Verdict})
+		if counts[row.Verdict]++; row.Failed {
+			failed++
+		}
+	}
+	for i, row := range r.Unexpected {
+		if i == 0 {
+			rows = append(rows, []string{"Not expected"})
+		}
+		when := inTenths(row.Observed) + " after " + row.Step
+		rows = append(rows, []string{sign(row), "", about(row), "", when, row.Verdict})
+	}
+	fmt.Fprintln(page)
+	page.Table(rows)
+	tellReasons(page, "Likely reasons", r.Entries, func(row experiment.Row) bool { return row.Failed })
+	tellReasons(page, "Not checked", r.Entries, func(r experiment.Row) bool { return r.Verdict == experiment.NotChecked })
+	page.Say("\n%s: %d as expected, %d not, %d not checked.", strings.ToUpper(r.Verdict), counts[experiment.AsExpected],
+		failed, counts[experiment.NotChecked])
+}
+
+// tellReasons lists each reason once, with the entries that it is for.
+func tellReasons(page layout.Page, heading string, rows []experiment.Row, wanted func(experiment.Row) bool) {
+	var reasons []string
+	entries := map[string][]string{}
+	for _, row := range rows {
+		if name := cmp.Or(row.ID, row.Probe, row.Event); row.Reason != "" && wanted(row) {
+			if entries[row.Reason] == nil {
+				reasons = append(reasons, row.Reason)
+			}
+			if !slices.Contains(entries[row.Reason], name) {
+				entries[row.Reason] = append(entries[row.Reason], name)
+			}
+		}
+	}
+	if reasons != nil {
+		page.Say("\n%s", heading)
+	}
+	for _, reason := range reasons {
+		page.Say("- %s: %s.", layout.Some(entries[reason], 6), reason)
+	}
+}
+
+func sign(row experiment.Row) string {
+	switch {
+	case row.Failed:
+		return "✗"
+	case row.Verdict == experiment.AsExpected:
+		return "✓"
+	}
+	return "·"
+}
+
+func about(row experiment.Row) string {
+	if row.Probe != "" {
+		return "probe " + row.Probe + ": " + row.Figure
+	}
+	return strings.TrimSpace(row.Event + " " + layout.Whole(strings.TrimPrefix(row.Of, "workload/")))
+}
+
+func expected(row experiment.Row) string {
+	switch {
+	case row.Step == "":
+		return "never"
+	case row.Expected == nil:
+		return "any time"
+	}
+	text := inTenths(row.Expected) + "±" + inTenths(row.Tolerance)
+	if row.After != "" {
+		text = row.After + "+" + text
+	}
+	return text
+}
+
+func inTenths(s *runner.Seconds) string {
+	if s == nil {
+		return ""
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", time.Duration(*s).Seconds()), ".0") + "s"
+}

@@ -1,0 +1,233 @@
+// Package studies has what the commands do that play many runs, and compare them: seeds, settings, topologies, losses
+// of one's own cluster, the proof that a scenario teaches what it says, and the search for a smaller one.
+//
+// It leaves out how a run is told (internal/report/story) and what is measured (internal/plan/outage, whatif, proof, shrink).
+//
+// What always holds: the answer does not depend on how many cores or machines have played the runs. Shards spreads
+// them.
+//
+// Start reading at Run.Do, then playAll.
+package studies
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+//go:embed *.txt
+var texts embed.FS // never written to
+
+// tell writes a report from its template.
+func tell(page layout.Page, name string, data any) {
+	text := cli.Got(texts.ReadFile(name + ".txt"))
+	cli.Check(page.Fill(string(text), words, data))
+}
+
+// Run is what `ksim run` is asked.
+type Run struct {
+	cli.Request
+	Runs          int
+	Output, Color cli.Choice
+	Experiment    cli.Choice
+	Until         *time.Duration // nil: the end
+	HTML, JUnit   cli.File
+	Verbose       bool
+}
+
+// shown are the runs that a page shows: of each scenario the first that failed, else the first.
+func shown(groups [][]*story.Run) (runs []*story.Run) {
+	for _, g := range groups {
+		failed := slices.IndexFunc(g, func(r *story.Run) bool { return !r.Passed })
+		runs = append(runs, g[max(failed, 0)])
+	}
+	return runs
+}
+
+// Do runs the scenarios, and reports what happened.
+func (o *Run) Do(s *cli.Streams, words []string) {
+	cli.Refuse(ptr.Deref(o.Until, 1) == 0, "--until: 0, want a time from 1ms on")
+	work := cli.NewWork(s)
+	o.Trusting = true
+	loaded := o.LoadPart(words...)
+	if o.Experiment != "" {
+		o.experiment(s, work, loaded)
+		return
+	}
+	o.HTML.Check(loaded)
+	o.JUnit.Check(loaded)
+	cli.Refuse(o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path),
+		"--html and --junit: both write %s", o.HTML.Path)
+	var all []cli.Input
+	for i := range loaded {
+		loaded[i].Moment.At = ptr.Deref(o.Until, loaded[i].Moment.At)
+		in := loaded[i]
+		cli.Warn(s.Err, in.Warnings)
+		for range o.Runs {
+			all = append(all, in)
+			in.Moment.Seed++
+		}
+	}
+	began := time.Now()
+	// Hundreds of traces in one document are no help; the text is made of the report.
+	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
+	runs, failed := work.Play(all, runner.Options{AllEvents: o.Verbose, Quiet: quiet})
+	wall := time.Since(began)
+	var groups [][]*story.Run // of each scenario, with different seeds
+	for i, in := range loaded {
+		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.Run) bool { return r == nil })
+		if len(group) == 0 {
+			continue
+		}
+		cli.Check(in.CheckBegan(group...))
+		if len(group) == o.Runs {
+			failed = errors.Join(failed, compareWithUnchanged(work, in, group))
+		}
+		groups = append(groups, group)
+	}
+	if groups == nil {
+		cli.Must(failed)
+	}
+	unsaved := cli.Checked(func() {
+		o.HTML.Write(func(w io.Writer) { cli.Must(pages.HTML(w, shown(groups))) })
+		o.JUnit.Write(func(w io.Writer) { cli.Must(story.JUnit(w, slices.Concat(groups...))) })
+	})
+	o.write(s, groups, wall)
+	cli.Check(unsaved)
+	cli.Must(failed)
+	cli.Verdict(!slices.ContainsFunc(shown(groups), func(r *story.Run) bool { return !r.Passed }))
+}
+
+// compareWithUnchanged gives the runs of a scenario with changed settings their comparison with the unchanged
+// scenario. Its error means that ksim has failed.
+func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error {
+	if len(in.Changes()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
+		return nil
+	}
+	baseline := story.Baseline{Play: func(all []*scenario.Scenario, seeds []uint64) ([]*story.Run, error) {
+		inputs := slices.Repeat([]cli.Input{in}, len(all))
+		for i := range inputs {
+			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
+		}
+		return work.Play(inputs, runner.Options{Quiet: true})
+	}}
+	diff, err := baseline.Compare(in.Scenario, runs)
+	if errors.Is(err, story.ErrInvalidUnchanged) || errors.Is(err, story.ErrLargeUnchanged) {
+		work.Note("note: no comparison, because %v", err)
+		return nil
+	}
+	for _, run := range runs {
+		run.Diff = diff
+	}
+	return err
+}
+
+func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) {
+	if o.Output == "film" {
+		var films []*pages.Film
+		for _, run := range shown(groups) {
+			films = append(films, pages.FilmOf(run).Tell(run))
+		}
+		cli.WriteDocuments(s.Out, "json", films)
+		return
+	}
+	if o.Output != "text" {
+		out := s.Out
+		if o.Output == "yaml" { // which would not read \u202e as JSON does
+			out = cli.Exact(out, s.OutTerm)
+		}
+		cli.WriteDocuments(out, o.Output, o.documents(groups))
+		return
+	}
+	style := s.Style(o.Color)
+	style.Full = o.Verbose
+	for i, g := range groups {
+		if i > 0 {
+			fmt.Fprintln(s.Out)
+		}
+		if len(groups) > 1 { // two files may have scenarios of one name
+			fmt.Fprintf(s.Out, "==> %s <==\n", g[0].Source)
+		}
+		if o.Runs > 1 {
+			story.SpreadText(s.Out, g, wall, style)
+			continue
+		}
+		if o.Verbose {
+			story.WriteEvents(s.Out, g[0], style)
+			fmt.Fprintln(s.Out)
+		}
+		story.Text(s.Out, g[0], style)
+	}
+}
+
+// spread is the document of several runs of one scenario.
+type spread struct {
+	File     string           `json:"file,omitempty"` // where several scenarios were asked for
+	Scenario string           `json:"scenario"`
+	Seed     uint64           `json:"seed"`
+	Runs     int              `json:"runs"`
+	Verdict  string           `json:"verdict"`
+	Passed   int              `json:"passed"`
+	Figures  []story.Figure   `json:"figures"`
+	Results  []*runner.Result `json:"results"`
+	changed
+}
+
+// named is a result among others.
+type named struct {
+	File string `json:"file,omitempty"` // two files may have scenarios of one name
+	*runner.Result
+	changed
+}
+
+// changed is the part of a document that is about changed settings.
+type changed struct {
+	Remarks    []string    `json:"remarks,omitempty"`
+	Comparison *story.Diff `json:"comparison,omitempty"`
+}
+
+// documents are what programs read. Several runs of a scenario are one document with the spread of every figure; as
+// JSON lines, and for one run each, every run is a document of its own.
+func (o *Run) documents(groups [][]*story.Run) (all []any) {
+	for _, g := range groups {
+		file := ""
+		if len(groups) > 1 {
+			file = g[0].File
+		}
+		changes := changed{Remarks: g[0].Remarks, Comparison: g[0].Diff}
+		if o.Runs == 1 || o.Output == "jsonl" {
+			for _, run := range g {
+				all = append(all, named{File: file, Result: run.Result, changed: changes})
+			}
+			continue
+		}
+		d := spread{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.Pass,
+			Figures: story.Spread(g), changed: changes}
+		for _, run := range g {
+			d.Results = append(d.Results, run.Result)
+			switch {
+			case run.Unjudged:
+				d.Verdict = runner.Open
+			case run.Passed:
+				d.Passed++
+			default:
+				d.Verdict = runner.Fail
+			}
+		}
+		all = append(all, d)
+	}
+	return all
+}

@@ -1,0 +1,265 @@
+package studies
+
+import (
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+
+	"k8s.io/utils/ptr"
+)
+
+// Sweep is what `ksim sweep` is asked: each of Set may have several values.
+type Sweep struct {
+	cli.Request
+	Shards
+	Output cli.Choice
+}
+
+// maxTried is how many combinations there may be. chosen: more cannot be read.
+const maxTried = 100
+
+// combinations returns each combination of the values, as lists of name=value.
+func combinations(set []string) [][]string {
+	all := [][]string{nil}
+	for _, text := range set {
+		name, list, ok := strings.Cut(text, "=")
+		cli.Refuse(!ok || name == "", "--set: %q, want name=value,value", text)
+		values := []string{""}
+		if list != "" {
+			read, err := csv.NewReader(strings.NewReader(list)).Read()
+			cli.Refuse(err != nil, "--set: %q: %v", text, err)
+			values = read
+		}
+		var next [][]string
+		for _, before := range all {
+			for _, value := range values {
+				next = append(next, append(slices.Clone(before), name+"="+value))
+			}
+		}
+		all = next
+		cli.Refuse(len(all) > maxTried, "--set: more than %d combinations", maxTried)
+	}
+	return slices.CompactFunc(all, slices.Equal[[]string])
+}
+
+// Do runs the scenario with each combination of values, and shows what comes of it.
+func (o *Sweep) Do(s *cli.Streams, words []string) {
+	all := combinations(o.Set)
+	cli.Refuse(len(all) < 2, "--set: want several values of a setting, as in --set workers=2,4,6")
+	work := cli.NewWork(s)
+	var inputs []cli.Input
+	var runs []string // the commands that show them
+	for _, set := range all {
+		one := cli.Request{Set: set, Seed: o.Seed}
+		inputs = append(inputs, one.LoadWhole(s, words...)[0])
+		run := runOf(words, set)
+		if o.Seed != nil {
+			run += fmt.Sprintf(" --seed %d", *o.Seed)
+		}
+		runs = append(runs, run)
+	}
+	cli.Warn(s.Err, inputs[0].Warnings)
+	o.begin(s, inputs[0].Files)
+	columns := playAll(work, &o.Shards, runs, false, func(i int) (*column, error) {
+		return try(inputs[i].Scenario, inputs[i].Moment.Seed, work.Look), nil
+	})
+	for i, c := range columns {
+		c.Set, c.Run = all[i], runs[i]
+	}
+	s.Answer(o.Output, columns)
+	sweepText(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
+}
+
+// column is what came of a scenario with one value for each setting.
+type column struct {
+	Set      []string          `json:"set"` // name=value
+	Run      string            `json:"run"`
+	Figures  []figure          `json:"figures"`
+	Guidance []runner.Crossing `json:"guidance,omitempty"`
+}
+
+type figure struct {
+	story.Outcome
+	Cost bool `json:"cost,omitempty"` // measured while nothing fails
+}
+
+// try runs a scenario, and its cluster once more without its steps.
+func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) *column {
+	s = cli.Got(s.ForSeed(seed))
+	free := *s
+	free.Vary, free.Expect = nil, nil
+	for _, e := range s.Expect {
+		if e.Eventually != "" { // when it happens is the answer, and no mistake
+			e.Between = nil
+			free.Expect = append(free.Expect, e)
+		}
+	}
+	o := cli.Got(story.Play(&free, seed, runner.Options{Quiet: true, Progress: look}))
+	c := &column{Guidance: o.Guidance}
+	for _, e := range o.Expectations {
+		until := story.Amount{Value: e.T.Seconds()}
+		if e.Verdict == runner.Fail {
+			until = story.Amount{None: "not by the end: " + e.Evidence()}
+		}
+		if e.Becoming || e.Verdict == runner.Fail {
+			c.Figures = append(c.Figures, figure{story.Outcome{Name: e.Name, Unit: "time", Amount: until}, false})
+		}
+	}
+	for _, f := range story.Outcomes(o) {
+		c.Figures = append(c.Figures, figure{f, false})
+	}
+	c.costs(s, seed, look)
+	return c
+}
+
+// A cluster is watched for calmFor while nothing happens. In another run a worker, which works, is cut off for 10, 20,
+// 30, 40 and 50 seconds. chosen: around the grace periods that people set; heartbeats come every ten seconds.
+const (
+	calmFor       = 5 * time.Minute
+	interruptions = "for length in 10 20 30 40 50; do\n" +
+		"fault isolate WORKER; sleep $length; fault heal WORKER; sleep $((180 - length))\ndone"
+	interrupted = 16 * time.Minute
+)
+
+// costs measures what the settings of a cluster cost while nothing fails.
+func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) {
+	idle := *s
+	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(calmFor)
+	played := cli.Got(story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look}))
+	if played.Duration == 0 { // the scenario's own run tells why it cannot begin
+		return
+	}
+	add := func(name string, value float64) {
+		cost := story.Outcome{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
+		c.Figures = append(c.Figures, figure{cost, true})
+	}
+	count := func(run *story.Run, what, but string) (n float64) {
+		for _, change := range run.Changes {
+			if change.What == what && change.T > run.Start && change.State != but {
+				n++
+			}
+		}
+		return n
+	}
+	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/calmFor.Minutes())
+	add("changes of leaders in 5 minutes", count(played, "leader", ""))
+	if len(s.Spec.Workers) == 0 {
+		return
+	}
+	idle.Duration = ptr.To(interrupted)
+	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
+		Run: strings.ReplaceAll(interruptions, "WORKER", s.Spec.Workers[0].Name)}}
+	played = cli.Got(story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look}))
+	add("false alarms (of 5)", count(played, "node", "True"))
+}
+
+// sweepText writes a column for each combination of values, in several tables if the columns do not fit.
+func sweepText(page layout.Page, scenario string, columns []*column) {
+	rows, widest := [][]string{}, 0
+	row := func(title string, cell func(*column) string) {
+		cells := []string{title}
+		for _, c := range columns {
+			cells = append(cells, cell(c))
+			widest = max(widest, len(cell(c)))
+		}
+		rows = append(rows, cells)
+	}
+	for i, set := range columns[0].Set {
+		name, _, _ := strings.Cut(set, "=")
+		row(name[strings.LastIndexByte(name, '.')+1:], func(c *column) string { return c.Set[i][len(name)+1:] })
+	}
+	for _, costs := range []bool{false, true} {
+		if rows = append(rows, []string{""}); costs {
+			rows = append(rows, []string{"WHILE NOTHING FAILS"})
+		}
+		for _, c := range columns {
+			for _, f := range c.Figures {
+				if f.Cost == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
+					row(f.Name, func(c *column) string { return c.text(f) })
+				}
+			}
+		}
+	}
+	rows = append(rows, guidanceRows(columns)...)
+	page.Say("%s: a run for each value", scenario)
+	const titles = 32
+	fit := max((page.Width-titles)/(widest+2), 1)
+	for from := 0; from < len(columns); from += fit {
+		var part [][]string
+		for _, r := range rows {
+			if len(r) > 1 {
+				r = append(r[:1:1], r[from+1:min(from+fit+1, len(r))]...)
+			}
+			part = append(part, r)
+		}
+		page.Say("")
+		page.Table(part)
+	}
+	sayGuidance(page, columns)
+	page.Say("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
+		"seconds.\n\nTo see the first of the runs:\n  %s", layout.Whole(columns[0].Run))
+}
+
+// firstCrossings returns the first crossing of each topic of guidance, and the column in which it was found.
+func firstCrossings(columns []*column) (crossings []runner.Crossing, where []*column) {
+	for _, c := range columns {
+		for _, g := range c.Guidance {
+			if !slices.ContainsFunc(crossings, func(known runner.Crossing) bool { return known.Topic == g.Topic }) {
+				crossings, where = append(crossings, g), append(where, c)
+			}
+		}
+	}
+	return crossings, where
+}
+
+// guidanceRows has a row for each topic of guidance that any column crosses.
+func guidanceRows(columns []*column) (rows [][]string) {
+	crossings, _ := firstCrossings(columns)
+	for _, crossed := range crossings {
+		if rows == nil {
+			rows = [][]string{{""}, {"PUBLISHED GUIDANCE"}}
+		}
+		cells := []string{crossed.Topic}
+		for _, c := range columns {
+			cell := "met"
+			if slices.ContainsFunc(c.Guidance, func(g runner.Crossing) bool { return g.Topic == crossed.Topic }) {
+				cell = "not met"
+			}
+			cells = append(cells, cell)
+		}
+		rows = append(rows, cells)
+	}
+	return rows
+}
+
+// sayGuidance explains each topic of guidance for the first column that crosses it.
+func sayGuidance(page layout.Page, columns []*column) {
+	crossings, where := firstCrossings(columns)
+	for i, g := range crossings {
+		page.Say("\nWith %s: %s %s (%s)", strings.Join(where[i].Set, ", "), g.Says, g.Beyond, g.Source)
+	}
+}
+
+// text writes the figure of a row for people.
+func (c *column) text(row figure) string {
+	i := slices.IndexFunc(c.Figures, func(f figure) bool { return f.Name == row.Name })
+	switch {
+	case i < 0 && (row.Cost || row.Unit == "time"):
+		return "-"
+	case i < 0:
+		return story.Amount{}.Text(row.Unit)
+	case strings.HasPrefix(c.Figures[i].None, "not by the end"):
+		return "never"
+	case c.Figures[i].None != "":
+		return "-"
+	}
+	return c.Figures[i].Text(row.Unit)
+}

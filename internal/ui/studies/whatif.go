@@ -1,0 +1,414 @@
+package studies
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/text"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/condition"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/ui/cli"
+)
+
+// Whatif is what `ksim whatif` is asked.
+type Whatif struct {
+	Filename, Lose, Drain, Add, Require []string
+	For                                 time.Duration // the run after each loss, or an upgrade
+	Output                              cli.Choice
+	Save                                cli.File
+	Maintenance                         bool
+	Shards                              `text:"-"`
+}
+
+// LookFor is how long a run goes on after a loss, if nothing else is asked for.
+const LookFor = 10 * time.Minute
+
+// outlook is `ksim whatif -o json`.
+type outlook struct {
+	Objects     int            `json:"objects"`
+	NotModelled []string       `json:"notModelled"`
+	Cases       []*whatif.Case `json:"cases"`
+	Plan        *whatif.Plan   `json:"maintenance,omitempty"`
+}
+
+// Do lets parts of a copy of the cluster fail, each in a run of its own, and reports what is lost.
+func (o *Whatif) Do(s *cli.Streams, _ []string) {
+	for i, file := range o.Filename {
+		if file == "-" {
+			o.Filename[i] = "/dev/stdin"
+		}
+	}
+	o.Save.Check([]cli.Input{{Files: o.Filename}})
+	o.check()
+	required := o.requirements()
+	work := cli.NewWork(s)
+	d := o.read()
+	events, left := o.events(d)
+	o.begin(s, o.Filename)
+	found := outlook{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
+	if left > 0 {
+		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; --lose and "+
+			"--drain try those that you name", story.Count(left, "node")))
+	}
+	found.Cases = o.play(work, d, events)
+	found.NotModelled = append(found.NotModelled, notReady(found.Cases)...)
+	var unsaved error
+	if o.Maintenance {
+		cli.Must(work.Each(1, "the whole plan is played", func(int) (err error) {
+			found.Plan, err = whatif.Maintain(d, found.Cases, o.For, work.Look)
+			return err
+		}))
+		unsaved = cli.Checked(func() { o.Save.Write(func(w io.Writer) { fmt.Fprint(w, found.Plan.Scenario) }) })
+	}
+	if o.Output == "json" {
+		cli.WriteJSON(s.Out, found)
+	} else {
+		t := outlookText{Whatif: o, outlook: &found, Nodes: d.Nodes(), Pods: d.Pods}
+		t.Added = cli.Got(d.With(strings.Join(o.Add, ","))).Nodes() - t.Nodes
+		t.write(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)})
+	}
+	cli.Check(unsaved)
+	demand(s, required, found.Cases)
+}
+
+func (o *Whatif) check() {
+	// chosen: within a minute nobody notices that a node is gone; a step may last an hour.
+	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxLength - time.Hour
+	cli.Refuse(len(o.Filename) == 0, "-f is missing: want a file with %s", kubectlGet)
+	cli.Refuse(o.For <= 0 || o.For > longest, "--for: %s, want at most %s", o.For, scenario.Duration(longest))
+	cli.Refuse(!o.Maintenance && o.Save.Path != "", "--save: there is only a plan to save with --maintenance")
+	cli.Refuse(o.Maintenance && len(o.Lose) > 0,
+		"--lose: nothing is lost with --maintenance; --drain names the nodes of the plan")
+	cli.Refuse(o.Maintenance && len(o.Add) > 0, "--add: no nodes are added with --maintenance")
+	cli.Refuse(o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade),
+		"--for: %s, want %s to %s with --maintenance", o.For, scenario.Duration(shortestUpgrade),
+		scenario.Duration(longestUpgrade))
+	for _, file := range o.Filename {
+		cli.Refuse(o.Save.Path != "" && filepath.Dir(file) != filepath.Dir(o.Save.Path),
+			"--save: the plan reads %s again; save it in the same folder", file)
+	}
+}
+
+const kubectlGet = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
+
+func (o *Whatif) read() *dump.Dump {
+	var files []dump.File
+	for _, word := range o.Filename {
+		from := cli.ReadFile(word, kubectlGet)
+		files = append(files, dump.File{Name: from.Name, Data: from.Data})
+	}
+	d := cli.Got(dump.Read(files, dump.Options{Each: cli.SideBySide}))
+	cli.Check(d.Check())
+	return d
+}
+
+// events returns what is to happen: what the user names, or everything that can. left is how many nodes are left out.
+func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int) {
+	for _, word := range o.Lose {
+		list = append(list, whatif.Event{Set: "lose", To: word})
+	}
+	for _, word := range o.Drain {
+		cli.Refuse(!strings.HasPrefix(word, "node/"), "--drain: %q, want node/NAME", word)
+		list = append(list, whatif.Event{Set: "drain", To: word})
+	}
+	for _, e := range list {
+		_, err := d.Target(e.To)
+		cli.Refuse(err != nil, "--%s: %v", e.Set, err)
+	}
+	_, err := d.With(strings.Join(o.Add, ","))
+	cli.Refuse(err != nil, "--add: %v", err)
+	switch {
+	case list != nil:
+		return list, 0
+	case o.Maintenance:
+		return whatif.MaintenanceEvents(d)
+	}
+	return whatif.Events(d)
+}
+
+// play runs a copy of the cluster for each event, and returns the worst first.
+func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*whatif.Case {
+	var runs []string // the commands that show them
+	for i := range events {
+		events[i].Add = strings.Join(o.Add, ",")
+		runs = append(runs, o.command(events[i], o.For))
+	}
+	measured := o.Lose
+	if measured == nil {
+		measured = whatif.Decisive(d)
+	}
+	cases := playAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
+		e, play := events[i], whatif.Play
+		if e.Set == "lose" && slices.Contains(measured, e.To) {
+			play = whatif.Measure
+		}
+		c, err := play(d, e, o.For, work.Look)
+		if err != nil {
+			return nil, err
+		}
+		if c.Run = runs[i]; c.Capacity != nil {
+			e.Add = whatif.Added(e.Add, c.Capacity.Add)
+			settled := time.Duration(math.Ceil(c.Capacity.Settled/60)) * time.Minute
+			c.Capacity.Run = o.command(e, max(o.For, settled))
+		}
+		return c, nil
+	})
+	whatif.Sort(cases)
+	return cases
+}
+
+// command returns the command that plays an event, and goes on for look after it.
+func (o *Whatif) command(e whatif.Event, look time.Duration) string {
+	set := []string{e.Set + "=" + e.To}
+	if e.Add != "" {
+		set = append(set, "add="+e.Add)
+	}
+	if look != LookFor {
+		set = append(set, "for="+scenario.Duration(look))
+	}
+	return runOf(o.Filename, set)
+}
+
+// notReady says which pods are Ready in the real cluster and not in its copy. All runs begin with the same copy.
+func notReady(cases []*whatif.Case) []string {
+	if len(cases) == 0 || len(cases[0].NotReady) == 0 {
+		return nil
+	}
+	var names []string
+	for _, pod := range cases[0].NotReady {
+		names = append(names, pod.Pod)
+	}
+	return []string{fmt.Sprintf("pods that are Ready in the real cluster (%s) do not become Ready in the copy, and so "+
+		"do not count. The first one: %s", layout.Some(names, 4), cases[0].NotReady[0].Why)}
+}
+
+// requirement is a condition that every case has to meet.
+type requirement = condition.Fields[whatif.Case]
+
+// requirements reads the conditions of --require, and reports everything that is wrong with them.
+func (o *Whatif) requirements() (all []*requirement) {
+	var wrong []error
+	for _, text := range o.Require {
+		r, issues := condition.OverFields[whatif.Case](text)
+		for _, issue := range issues {
+			wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.Quoted(text), issue.Message))
+		}
+		all = append(all, r)
+	}
+	cli.Check(errors.Join(wrong...))
+	return all
+}
+
+// demand tells which cases do not meet the requirements. What is required of the capacity applies to the cases that
+// have one, and there must be some.
+func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) {
+	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
+	for _, r := range required {
+		var broken []string
+		for _, c := range cases {
+			value := r.Of(c)
+			if value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity") {
+				if measured {
+					continue
+				}
+				value.Err = "only a loss has a capacity"
+			}
+			if value.Err != "" {
+				broken = append(broken, c.Name()+" ("+value.Err+")")
+			} else if !value.Holds {
+				broken = append(broken, c.Name())
+			}
+		}
+		if len(broken) > 0 {
+			s.Note("required, and not so with %s: %s", layout.Some(broken, 5), r)
+			met = false
+		}
+	}
+	cli.Verdict(met)
+}
+
+// words are functions of all templates.
+var words = template.FuncMap{"count": story.Count, "span": span, "short": short, "node": node, "exposed": exposed,
+	"some": layout.Some, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.Quoted, "whole": layout.Whole,
+	"hit": hit, "seconds": time.Duration.Seconds, "called": (*whatif.Case).Name, "trim": strings.TrimPrefix,
+	"away": func(all []whatif.Workload) int { // that are not complete in the end
+		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.Workload) bool { return w.Recovers }))
+	}}
+
+// outlookText is what whatif.txt says of an outlook.
+type outlookText struct {
+	*Whatif
+	*outlook
+	Nodes, Added, Pods int
+	Missing            []*reason // why pods are not back in the end, with the workloads and the cases
+
+	// What failures do:
+	Losses       []*whatif.Case
+	Harmless     []string // cases
+	Pairs        []*whatif.Case
+	Budgets      []*reason // with the nodes that they hold up
+	Drains, Free int       // nodes that were drained, and how many of them budgets let go
+	Capacity     capacityText
+
+	// What the upgrade of all nodes does:
+	Gone, Blocked []string // workloads without a pod for a time; nodes, by budgets
+	LeaderLast    bool
+}
+
+// reason is why something does not work, and of what that is true.
+type reason struct {
+	Key, Why     string
+	Names, Cases []string
+}
+
+// note adds a name and a case to the reason with that key.
+func note(all *[]*reason, key, why, name, of string) {
+	i := slices.IndexFunc(*all, func(r *reason) bool { return r.Key == key })
+	if i < 0 {
+		i, *all = len(*all), append(*all, &reason{Key: key, Why: why})
+	}
+	r := (*all)[i]
+	r.Names, r.Cases = including(r.Names, name), including(r.Cases, of)
+}
+
+func including(list []string, name string) []string {
+	if name == "" || slices.Contains(list, name) {
+		return list
+	}
+	return append(list, name)
+}
+
+func (t *outlookText) write(page layout.Page) {
+	if t.Plan != nil {
+		t.plan()
+	} else {
+		t.losses()
+	}
+	printable.Clean(t) // a name from the file begins no line of its own
+	tell(page, "whatif", t)
+}
+
+func (t *outlookText) losses() {
+	only := len(t.Cases) == 1 // it has a table of its own
+	for _, c := range t.Cases {
+		for _, b := range c.BlockedDrains {
+			note(&t.Budgets, b.Budget, b.Why, strings.TrimPrefix(c.Drained, "node/"), "")
+		}
+		if c.Drained != "" {
+			t.Drains++
+		}
+		if c.Drained != "" && len(c.BlockedDrains) == 0 {
+			t.Free++
+		}
+		switch {
+		case strings.Contains(c.Lost, ","):
+			t.Pairs = append(t.Pairs, c)
+		case len(c.Workloads) == 0 && (c.Lost != "" || only):
+			t.Harmless = append(t.Harmless, c.Name())
+		case c.Lost != "" && !only:
+			t.Losses = append(t.Losses, c)
+		}
+	}
+	t.missing(t.Cases)
+	t.capacities()
+}
+
+// hit says how many workloads have no pod left for how long, or else how many others have fewer than they want: 5 for
+// ≤10:00.
+func hit(workloads []whatif.Workload, gone bool) string {
+	var lengths []float64
+	for _, w := range workloads {
+		if gone == (w.Down > 0) {
+			lengths = append(lengths, cmp.Or(w.Down, w.Below))
+		}
+	}
+	if lengths == nil {
+		return "-"
+	}
+	longest := scenario.Clock(time.Duration(slices.Max(lengths)) * time.Second)
+	return fmt.Sprintf("%d for %s%s", len(lengths), map[bool]string{true: "≤"}[len(lengths) > 1], longest)
+}
+
+var digits = regexp.MustCompile(`\d+`)
+
+// missing finds out why pods are not back, the worst case first: for each workload the reason of its first pod. Reasons
+// that differ only in their numbers are one.
+func (t *outlookText) missing(cases []*whatif.Case) {
+	for _, c := range cases {
+		for _, w := range c.Workloads {
+			if len(w.NotRescheduled) > 0 {
+				why, _, _ := strings.Cut(w.NotRescheduled[0].Why, " no new claims")
+				why, _, _ = strings.Cut(why, " preemption:")
+				note(&t.Missing, digits.ReplaceAllString(why, ""), why, short(w.Name), c.Name())
+			}
+		}
+	}
+}
+
+// plan describes what the upgrade of all nodes does.
+func (t *outlookText) plan() {
+	for i, s := range t.Plan.Stages {
+		if len(s.Budgets) > 0 {
+			t.Blocked = append(t.Blocked, s.Node)
+		} else if s.Node == t.Plan.EtcdLeader {
+			t.LeaderLast = i > 0
+		}
+	}
+	for _, w := range t.Plan.Workloads {
+		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") { // pods that nothing replaces are among the missing
+			t.Gone = append(t.Gone, short(w.Name)+" ("+span(w.Down)+")")
+		}
+	}
+	t.missing([]*whatif.Case{{Workloads: t.Plan.Workloads}})
+}
+
+// exposed names the workloads that have nothing to spare, and for how long.
+func exposed(s whatif.Stage) string {
+	var all []string
+	for _, e := range s.Exposed {
+		all = append(all, layout.Whole(short(e.Workload)+" for "+span(e.To-e.From)))
+	}
+	return cmp.Or(strings.Join(all, ", "), "-")
+}
+
+// short names a workload without its kind; a bare pod keeps it.
+func short(name string) string {
+	if pod, bare := strings.CutPrefix(name, "pod/"); bare {
+		return "pod " + pod
+	}
+	return name[strings.Index(name, "/")+1:]
+}
+
+// node returns a name that leaves room for others: without its domain, and its middle if it is still long.
+func node(name string) string {
+	const most = 26
+	if len(name) > most {
+		name, _, _ = strings.Cut(name, ".")
+	}
+	if len(name) > most {
+		name = name[:most/2-2] + "..." + name[len(name)-most/2+1:]
+	}
+	return name
+}
+
+// span writes a length of time as people say it: 5 min 52 s.
+func span(seconds float64) string {
+	if seconds == 0 {
+		return "at once"
+	}
+	return story.Span(time.Duration(seconds * float64(time.Second)))
+}

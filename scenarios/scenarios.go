@@ -1,0 +1,11 @@
+// Package scenarios embeds the library of built-in scenarios and topologies. README.md lists them.
+//
+// To load and run one from Go, use the package at the module's root.
+package scenarios
+
+import "embed"
+
+// Files holds a folder of YAML files for each topic, and the folder topologies.
+//
+//go:embed */*.yaml
+var Files embed.FS

@@ -1,0 +1,214 @@
+// Package etcdapi speaks etcd's gRPC for real clients, and the plain HTTP that a member answers on the same port.
+//
+// Models etcd's client port as a real client sees it (api/etcdserverpb/rpc.proto and server/etcdserver/api/v3rpc,
+// v3.6). Leaves out: users and roles, enabling a downgrade, RangeStream, the lock, election and health services
+// (etcdctl does not use them), the JSON gateway, metrics.
+//
+// The package only translates: every answer comes from the simulated member, over the simulated connection. It has its
+// own small codec, because the package of etcd's messages brings the gRPC runtime with it.
+//
+// Start reading at connection.handle; methods.go lists the calls, and messages.go their fields.
+package etcdapi
+
+import (
+	"fmt"
+	"strings"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/gateway"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// connection is one real client's connection to a member.
+type connection struct {
+	*gateway.Connection
+	member  *raft.Direct
+	release *api.Release
+	active  int  // calls that have not ended
+	read    bool // simulated API servers read what is stored
+}
+
+// Protocol is the API of an etcd that stores a cluster of that release. apiServers says whether the cluster has any.
+func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
+	return func(c *gateway.Connection) gateway.Handler {
+		x := &connection{Connection: c, release: release, read: apiServers}
+		x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
+		return x.handle
+	}
+}
+
+func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
+	if c.member.Draining() && c.active == 0 { // after a GOAWAY, a client dials anew
+		c.Lost(hardware.ErrClosed)
+		return nil
+	}
+	c.active++
+	defer func() { c.active-- }()
+	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
+		return c.serveHTTP(p, call)
+	}
+	r := &rpc{Call: call, member: c.member, release: c.release, read: c.read, metadata: metadataOf(call.Header)}
+	err := r.serve(p)
+	r.begin()
+	call.Trailer = trailerOf(err)
+	return nil
+}
+
+// serveHTTP answers /health, /livez, /readyz and /version.
+func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
+	header := gateway.Header{"Content-Type": {"text/plain; charset=utf-8"}}
+	path, _, _ := strings.Cut(call.URL, "?")
+	answer := &raft.HealthResponse{Code: 501, Body: "ksim does not model " + path + "\n"}
+	if path != "/metrics" && !strings.HasPrefix(path, "/v3") {
+		response, err := c.member.Do(p, raft.Metadata{}, &raft.HealthRequest{Path: call.URL})
+		if err != nil {
+			return err
+		}
+		answer = response.(*raft.HealthResponse)
+	}
+	switch {
+	case call.Method != "GET" && answer.Code != 404 && answer.Code != 501:
+		answer, header["Allow"] = &raft.HealthResponse{Code: 405, Body: "Method Not Allowed\n"}, []string{"GET"}
+	case path == "/version":
+		header["Content-Type"] = []string{"application/json"}
+	}
+	call.Head(answer.Code, header)
+	call.Write([]byte(answer.Body))
+	return nil
+}
+
+// rpc is one gRPC call.
+type rpc struct {
+	*gateway.Call
+	member   *raft.Direct
+	release  *api.Release
+	metadata raft.Metadata
+	read     bool // simulated API servers read what is stored
+	begun    bool // the header has been sent
+}
+
+func (r *rpc) serve(p *sim.Proc) error {
+	name := strings.TrimPrefix(r.URL, "/etcdserverpb.")
+	if err := r.checkMethod(name); err != nil {
+		return err
+	}
+	switch name {
+	case "Watch/Watch":
+		return r.stream(p, (&watchStream{rpc: r}).serve)
+	case "Lease/LeaseKeepAlive":
+		return r.stream(p, r.keepAlive)
+	}
+	if strings.HasPrefix(name, "Auth/") {
+		return unimplemented("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
+	}
+	request := requestOf(name)
+	if request == nil {
+		return unimplemented("ksim does not model %s", r.URL)
+	}
+	if ok, err := r.receive(p, request); err != nil {
+		return err
+	} else if !ok {
+		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
+	}
+	if r.read {
+		if err := checkValues(api.CodecOf(p.Kernel()), request); err != nil {
+			return err
+		}
+	}
+	if change := changeOf(request); change != "" {
+		r.Changes(change)
+	}
+	response, err := r.member.Do(p, r.metadata, request)
+	if err == nil && r.Heard() {
+		r.answer(response)
+	}
+	return err
+}
+
+// receive waits for the client's next message, and decodes it. ok is false if the client has sent all.
+func (r *rpc) receive(p *sim.Proc, into any) (ok bool, err error) {
+	data, ok := r.Next(p)
+	if limit := r.member.MaxMessageBytes(); len(data) > limit {
+		return false, &raft.Error{Code: raft.ResourceExhausted,
+			Text: fmt.Sprintf("grpc: received message larger than max (%d vs. %d)", len(data), limit)}
+	}
+	return ok, unmarshal([]byte(data), into)
+}
+
+// send adds a message to the answer.
+func (r *rpc) send(message any) {
+	if r.Heard() {
+		r.begin()
+		r.Write(marshal(message))
+	}
+}
+
+func (r *rpc) begin() {
+	if !r.begun {
+		r.begun = true
+		r.Head(200, gateway.Header{"Content-Type": {"application/grpc"}})
+	}
+}
+
+// stream runs serve until it returns, or until the member ends the stream.
+func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
+	end := sim.NewFuture[bool]()
+	defer r.member.Cancel(r.member.Start(raft.Metadata{RequireLeader: r.metadata.RequireLeader}, &raft.StreamRequest{},
+		func(_ any, err error, _ bool) { end.Resolve(true, err) }))
+	r.metadata.RequireLeader = false // it holds for the stream, not for each message
+	p.Scope().Go("stream", func(p *sim.Proc) { end.Resolve(true, serve(p)) })
+	_, err := end.Await(p, sim.Forever)
+	return err
+}
+
+// keepAlive renews a lease for each message.
+func (r *rpc) keepAlive(p *sim.Proc) error {
+	for {
+		request := &raft.LeaseKeepAliveRequest{}
+		r.Waits = gateway.ForNothing
+		if ok, err := r.receive(p, request); !ok || err != nil {
+			return err
+		}
+		r.Waits = gateway.ForAnswer
+		response, err := r.member.Do(p, r.metadata, request)
+		if err != nil {
+			return err
+		}
+		r.send(response)
+	}
+}
+
+// metadataOf reads whether the client demands a leader (api/v3rpc/rpctypes/md.go).
+func metadataOf(h gateway.Header) raft.Metadata {
+	return raft.Metadata{RequireLeader: h.Get("Hasleader") == "true"}
+}
+
+func unimplemented(format string, args ...any) error {
+	return &raft.Error{Code: raft.Unimplemented, Text: fmt.Sprintf(format, args...)}
+}
+
+// trailerOf words the end of a call as gRPC does: a number, and a text in percent-encoding.
+func trailerOf(err error) gateway.Header {
+	if err == nil {
+		return gateway.Header{"Grpc-Status": {"0"}}
+	}
+	text := err.Error()
+	if e, ok := err.(*raft.Error); ok {
+		text = e.Text
+	}
+	var escaped strings.Builder
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == '%' {
+			fmt.Fprintf(&escaped, "%%%02X", b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	codes := map[raft.Code]string{raft.Canceled: "1", raft.Unknown: "2", raft.InvalidArgument: "3",
+		raft.DeadlineExceeded: "4", raft.NotFound: "5", raft.ResourceExhausted: "8",
+		raft.FailedPrecondition: "9", raft.OutOfRange: "11", raft.Unimplemented: "12", raft.Internal: "13",
+		raft.Unavailable: "14", raft.DataLoss: "15"}
+	return gateway.Header{"Grpc-Status": {codes[raft.CodeOf(err)]}, "Grpc-Message": {escaped.String()}}
+}

@@ -1,0 +1,322 @@
+package etcdapi
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/gateway"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// The tests of internal/live/serve run the real etcdctl. These cover what it does not send.
+
+// msg encodes pairs of a field's number and its value: an int, or a string, which may be another message.
+func msg(pairs ...any) string {
+	var b []byte
+	for i := 0; i < len(pairs); i += 2 {
+		number := protowire.Number(pairs[i].(int))
+		if n, ok := pairs[i+1].(int); ok {
+			b = protowire.AppendVarint(protowire.AppendTag(b, number, protowire.VarintType), uint64(n))
+		} else {
+			b = protowire.AppendString(protowire.AppendTag(b, number, protowire.BytesType), pairs[i+1].(string))
+		}
+	}
+	return string(b)
+}
+
+// rig is three members and a client of the first one.
+type rig struct {
+	t         *testing.T
+	kernel    *sim.Kernel
+	machines  []*hardware.Machine
+	members   []*hardware.Process
+	clients   *gateway.Clients
+	connected int       // how often the client was told so
+	answers   []*answer // by the call's number - 1
+}
+
+type answer struct {
+	call     int
+	code     int      // of HTTP
+	messages []string // of gRPC: without their headers
+	status   string   // of gRPC: the code and its text; "": the call is open
+}
+
+func newRig(t *testing.T, running int) *rig {
+	r := &rig{t: t, kernel: sim.New(1)}
+	t.Cleanup(r.kernel.Close)
+	dc := hardware.New(r.kernel, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: time.Millisecond})
+	for _, name := range []string{"m0", "m1", "m2", "admin"} {
+		r.machines = append(r.machines, dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: time.Millisecond}))
+		r.machines[len(r.machines)-1].PowerOn()
+	}
+	r.run(time.Second)
+	for range running {
+		r.startMember()
+	}
+	r.run(3 * time.Second)
+	r.clients = gateway.New(r.machines[3],
+		map[string]gateway.Protocol{gateway.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
+	r.clients.Peer = r
+	r.receive(&gateway.Message{Does: gateway.Connect, API: gateway.Etcd, Address: "m0:2379"})
+	return r
+}
+
+func (r *rig) startMember() {
+	m := r.machines[len(r.members)]
+	r.members = append(r.members, m.Start("etcd", func(p *hardware.Process) {
+		raft.Main(p, strings.Fields(strings.ReplaceAll("--name=NAME --data-dir=/etcd --max-request-bytes=100000 "+
+			"--listen-peer-urls=https://0.0.0.0:2380 --listen-client-urls=https://0.0.0.0:2379 "+
+			"--advertise-client-urls=https://NAME:2379 --initial-advertise-peer-urls=https://NAME:2380 "+
+			"--initial-cluster=m0=https://m0:2380,m1=https://m1:2380,m2=https://m2:2380", "NAME", m.Name)))
+	}))
+}
+
+func (r *rig) Connected(int, error)                     { r.connected++ }
+func (r *rig) Lost(int, error)                          { r.connected = 0 }
+func (r *rig) Head(_, call, code int, _ gateway.Header) { r.answers[call-1].code = code }
+
+func (r *rig) Write(_, call int, data []byte) {
+	if number, _, n := protowire.ConsumeField(data); number == 1 && n > 0 {
+		data = data[n:]
+	}
+	r.answers[call-1].messages = append(r.answers[call-1].messages, string(data))
+}
+
+func (r *rig) End(_, call int, trailer gateway.Header, _ error) {
+	r.answers[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
+}
+
+func (r *rig) run(d time.Duration) { require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d))) }
+
+func (r *rig) receive(m *gateway.Message) {
+	m.Connection = 1
+	r.machines[3].Scope().After(0, "client", func() { r.clients.Receive(m) })
+	r.run(20 * time.Millisecond)
+}
+
+func (r *rig) request(m *gateway.Message) *answer {
+	a := &answer{call: len(r.answers) + 1}
+	r.answers, m.Does, m.Call = append(r.answers, a), gateway.Request, a.call
+	r.receive(m)
+	return a
+}
+
+// open begins a call; metadata is pairs of a name and its value.
+func (r *rig) open(method string, metadata ...string) *answer {
+	header := gateway.Header{"Content-Type": {"application/grpc"}}
+	for i := 0; i < len(metadata); i += 2 {
+		header[metadata[i]] = metadata[i+1 : i+2]
+	}
+	return r.request(&gateway.Message{Method: "POST", URL: "/etcdserverpb." + method, Header: header, Streams: true})
+}
+
+// send sends a message, and returns the messages that have come since the last look.
+func (r *rig) send(to *answer, message string) []string {
+	r.receive(&gateway.Message{Does: gateway.Send, Call: to.call, Body: message})
+	return to.take()
+}
+
+func (a *answer) take() (messages []string) {
+	messages, a.messages = a.messages, nil
+	return messages
+}
+
+func (r *rig) call(method, message string, metadata ...string) *answer {
+	a := r.open(method, metadata...)
+	r.receive(&gateway.Message{Does: gateway.Send, Call: a.call, Body: message})
+	r.run(150 * time.Millisecond)
+	return a
+}
+
+// must returns the answer to a call that has to succeed.
+func (r *rig) must(method, message string, metadata ...string) string {
+	r.t.Helper()
+	a := r.call(method, message, metadata...)
+	require.Equal(r.t, "0", a.status, method)
+	return a.messages[0]
+}
+
+func (r *rig) waits() string {
+	forAnswer, forChange := r.clients.Waiting()
+	return fmt.Sprint(forAnswer, forChange)
+}
+
+func TestNestedTransactionTellsTheRevisionOfEachOperation(t *testing.T) {
+	r := newRig(t, 3)
+	r.must("KV/Put", msg(1, "a", 2, "x"))
+	get, put := msg(1, msg(1, "a")), msg(2, msg(1, "a", 2, "y"))
+	allAtVersion1 := msg(3, "a", 4, 1, 64, "z")
+	got := r.must("KV/Txn", msg(2, get, 2, msg(4, msg(1, allAtVersion1, 2, put)), 2, get))
+	assert.Equal(t, msg(2, 1,
+		3, msg(1, msg(1, msg(3, 2), 2, msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x"), 4, 1)),
+		3, msg(4, msg(1, "", 2, 1, 3, msg(2, msg(1, msg(3, 3))))),
+		3, msg(1, msg(1, msg(3, 3), 2, msg(1, "a", 2, 2, 3, 3, 4, 2, 5, "y"), 4, 1))), got)
+}
+
+func TestOneStreamCarriesSeveralWatches(t *testing.T) {
+	r := newRig(t, 3)
+	s := r.open("Watch/Watch")
+	create := func(fields ...any) []string { return r.send(s, msg(1, msg(fields...))) }
+	refused := func(reason string) []string { return []string{msg(2, -1, 3, 1, 4, 1, 6, reason)} }
+	assert.Equal(t, []string{msg(2, 1, 3, 1)}, create(1, "a", 2, "b", 5, "\x01", 7, 1), "its own ID, no deletions")
+	assert.Equal(t, "false false", r.waits())
+	assert.Equal(t, []string{msg(3, 1)}, create(1, "a", 5, 0, 6, 1), "no puts, with previous values")
+	assert.Equal(t, "false true", r.waits())
+	assert.Equal(t, []string{msg(2, 2, 3, 1)}, create(1, "other"), "ID 1 is taken")
+	assert.Equal(t, refused("mvcc: duplicate watch ID provided on the WatchStream"), create(1, "a", 7, 2))
+	assert.Equal(t, refused("mvcc: watcher range is empty"), create(1, "b", 2, "a"))
+
+	kv := msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x")
+	r.must("KV/Put", msg(1, "a", 2, "x"))
+	r.must("KV/DeleteRange", msg(1, "a"))
+	assert.Equal(t, []string{msg(2, 1, 11, msg(2, kv)), msg(11, msg(1, 1, 2, msg(1, "a", 3, 3), 3, kv))}, s.take())
+	assert.Equal(t, []string{msg(2, -1)}, r.send(s, msg(3, "")), "one progress report for all")
+	assert.Equal(t, []string{msg(2, 1, 4, 1)}, r.send(s, msg(2, msg(1, 1))))
+	r.must("KV/Put", msg(1, "a", 2, "y"))
+	assert.Empty(t, s.take())
+
+	r.must("KV/Compact", msg(1, 4))
+	create(1, "a", 3, 2)
+	assert.Equal(t, "true false", r.waits(), "time must pass until the past has been sent")
+	r.run(time.Second)
+	assert.Equal(t, []string{msg(2, 3, 4, 1, 5, 4)}, s.take())
+	assert.Empty(t, r.send(s, msg(3, "")), "no progress while a watch is behind")
+
+	member := r.members[0].View().(*raft.Server)
+	assert.Equal(t, 2, member.Watchers())
+	r.receive(&gateway.Message{Does: gateway.Cancel, Call: s.call})
+	assert.Zero(t, member.Watchers())
+}
+
+func TestLargeWatchResponseComesInFragments(t *testing.T) {
+	r := newRig(t, 3)
+	for range 8 {
+		r.must("KV/Put", msg(1, "a", 2, strings.Repeat("x", 90_000)))
+	}
+	s := r.open("Watch/Watch")
+	r.send(s, msg(1, msg(1, "a", 3, 1, 8, 1)))
+	r.run(time.Second)
+	require.Len(t, s.messages, 2)
+	for i, events := range []int{6, 2} {
+		assert.Equal(t, events, len(s.messages[i])/90_000)
+		assert.Equal(t, i == 0, strings.HasPrefix(s.messages[i], msg(7, 1)))
+	}
+}
+
+func TestClientsThatRequireALeaderAreSentAway(t *testing.T) {
+	r := newRig(t, 3)
+	const noLeader = "14 etcdserver: no leader"
+	watch, keepAlive := r.open("Watch/Watch", "Hasleader", "true"), r.open("Lease/LeaseKeepAlive", "Hasleader", "true")
+	patient := r.open("Watch/Watch")
+	r.members[1].Signal(hardware.SIGKILL)
+	r.members[2].Signal(hardware.SIGKILL)
+	r.run(6 * time.Second)
+	assert.Equal(t, []string{noLeader, noLeader, ""}, []string{watch.status, keepAlive.status, patient.status})
+	serializable := msg(1, "a", 7, 1)
+	assert.Equal(t, noLeader, r.call("KV/Range", serializable, "Hasleader", "true").status)
+	r.must("KV/Range", serializable)
+	health := r.request(&gateway.Message{Method: "GET", URL: "/health"})
+	assert.Equal(t, 503, health.code)
+	assert.Equal(t, []string{`{"health":"false","reason":"RAFT NO LEADER"}` + "\n"}, health.messages)
+}
+
+func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
+	r := newRig(t, 1)
+	r.run(5 * time.Second)
+	assert.Zero(t, r.connected)
+	assert.Equal(t, "true false", r.waits())
+	r.startMember()
+	r.run(10 * time.Second)
+	assert.Equal(t, 1, r.connected)
+	for number := 2; number <= 20; number++ { // the member's greeting may arrive before the dial has ended, or after
+		r.clients.Receive(&gateway.Message{Does: gateway.Connect, Connection: number, API: gateway.Etcd,
+			Address: "m0:2379"})
+	}
+	r.run(time.Second)
+	assert.Equal(t, 20, r.connected)
+}
+
+func TestRefusalsNameTheirReason(t *testing.T) {
+	r := newRig(t, 3)
+	for _, c := range [][3]string{
+		{"KV/Other", "", "12 ksim does not model /etcdserverpb.KV/Other"},
+		{"Auth/AuthEnable", "",
+			"12 ksim does not model etcd's users and roles (Auth/AuthEnable); use only the client certificate"},
+		{"KV/RangeStream", "", "12 unknown method RangeStream for service etcdserverpb.KV"},
+		{"KV/Range", msg(1, "a", 5, 256), "3 etcdserver: invalid sort option"},
+		{"KV/Range", msg(1, 5), "13 grpc: error unmarshalling request: proto: wrong wireType = 0"},
+		{"KV/Put", msg(1, "a", 2, strings.Repeat("x", 200_000)), "3 etcdserver: request is too large"},
+		{"KV/Put", strings.Repeat("x", 700_000), "8 grpc: received message larger than max (700000 vs. 624288)"},
+		{"Maintenance/Downgrade", msg(1, 1, 2, "3.5"), "12 ksim does not model enabling a downgrade"},
+		{"Maintenance/Downgrade", msg(2, "3.4"), "3 etcdserver: invalid downgrade target version"},
+	} {
+		assert.Equal(t, c[2], r.call(c[0], c[1]).status)
+	}
+}
+
+func TestCorruptAlarmStopsWrites(t *testing.T) {
+	r := newRig(t, 3)
+	for range 2 {
+		assert.Equal(t, msg(2, msg(1, 5, 2, 2)), r.must("Maintenance/Alarm", msg(1, 1, 2, 5, 3, 2)))
+	}
+	assert.Equal(t, "15 etcdserver: corrupt cluster", r.call("KV/DeleteRange", msg(1, "a")).status)
+	r.must("KV/Range", msg(1, "a"))
+	r.must("Maintenance/Alarm", msg(1, 2, 2, 5, 3, 2))
+	r.must("KV/DeleteRange", msg(1, "a"))
+}
+
+// randomMessage has few different keys and numbers, so that many requests are valid.
+func randomMessage(random *rand.Rand, depth int) (message string) {
+	for range random.IntN(4) {
+		values := []any{0, 1, 2, 3, -1, 1 << 62, "", "a", "b", "\x00", "https://m9:2380"}
+		value := values[random.IntN(len(values))]
+		if depth > 0 && random.IntN(2) == 0 {
+			value = msg(1, "a") + randomMessage(random, depth-1)
+		}
+		message += msg(1+random.IntN(1+random.IntN(8)), value)
+	}
+	return message
+}
+
+func TestRandomRequestsBreakNothingAndNeedNoListener(t *testing.T) {
+	methods := strings.Fields("KV/Range KV/Put KV/DeleteRange KV/Txn KV/Txn KV/Txn KV/Compact Watch/Watch " +
+		"Lease/LeaseGrant Lease/LeaseRevoke Lease/LeaseKeepAlive Lease/LeaseTimeToLive Lease/LeaseLeases " +
+		"Cluster/MemberAdd Cluster/MemberUpdate Cluster/MemberRemove Cluster/MemberPromote Maintenance/Hash " +
+		"Maintenance/HashKV Maintenance/Downgrade Maintenance/MoveLeader")
+	play := func(heard bool) string {
+		r, random := newRig(t, 3), rand.New(rand.NewPCG(1, 2))
+		if !heard {
+			r.clients.Peer = nil
+		}
+		for range 2000 {
+			a := r.open(methods[random.IntN(len(methods))])
+			r.send(a, randomMessage(random, 2))
+			r.receive(&gateway.Message{Does: gateway.Cancel, Call: a.call})
+		}
+		for _, member := range r.members {
+			assert.True(t, member.Alive())
+		}
+		return r.kernel.Trace().Digest()
+	}
+	assert.Equal(t, play(true), play(false))
+}
+
+func TestAValueThatAPIServersCannotReadIsRefused(t *testing.T) {
+	r := newRig(t, 3)
+	const refusal = "12 ksim does not show API servers with an object that they cannot read"
+	put := msg(1, "/registry/pods/default/web", 2, "garbage")
+	assert.Contains(t, r.call("KV/Put", put).status, refusal)
+	assert.Contains(t, r.call("KV/Txn", msg(2, msg(4, msg(3, msg(2, put))))).status, refusal)
+	r.must("KV/Put", msg(1, "/mine/pods/default/web", 2, "garbage"))
+}

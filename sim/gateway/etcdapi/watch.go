@@ -1,0 +1,190 @@
+package etcdapi
+
+import (
+	"slices"
+
+	"ksim/sim"
+	"ksim/sim/gateway"
+	"ksim/sim/raft"
+)
+
+// noWatch is the ID in a response that is about no single watch (clientv3.InvalidWatchID).
+const noWatch = -1
+
+// watchStream is a client's stream of watches. Each watch is a call of its own to the member.
+//
+// Models etcd's serverWatchStream (server/etcdserver/api/v3rpc/watch.go and storage/mvcc/watcher.go, v3.6).
+type watchStream struct {
+	*rpc
+	watches []*watch
+	nextID  int64
+	owed    int // requests that are being served, and watches that wait for events of the past
+}
+
+// watch is one watch of a stream. After a compaction has ended it, it keeps its ID until the client cancels it.
+type watch struct {
+	id     int64
+	call   uint64 // its number at the member
+	oneKey bool
+}
+
+func (s *watchStream) serve(p *sim.Proc) error {
+	defer func() {
+		for _, w := range s.watches {
+			s.member.Cancel(w.call)
+		}
+	}()
+	for s.owe(0); ; s.owe(-1) {
+		var request watchRequest
+		ok, err := s.receive(p, &request)
+		if err != nil {
+			return err
+		}
+		if !ok { // the watches go on when the client has no more to say
+			_, err := sim.NewFuture[bool]().Await(p, sim.Forever)
+			return err
+		}
+		s.owe(1)
+		switch {
+		case request.Create != nil:
+			err = s.create(p, request.Create)
+		case request.Cancel != nil:
+			err = s.cancel(p, request.Cancel.ID)
+		case request.Progress != nil:
+			err = s.progress(p)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// owe counts the answers that the client has yet to get, and notes what the client waits for.
+func (s *watchStream) owe(more int) {
+	switch s.owed += more; {
+	case s.owed > 0:
+		s.Waits = gateway.ForAnswer
+	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.oneKey }):
+		s.Waits = gateway.ForChange
+	default:
+		s.Waits = gateway.ForNothing
+	}
+}
+
+func (s *watchStream) find(id int64) int {
+	return slices.IndexFunc(s.watches, func(w *watch) bool { return w.id == id })
+}
+
+// create opens a watch, and waits until the member has confirmed or refused it.
+func (s *watchStream) create(p *sim.Proc, r *watchCreate) error {
+	if r.ID != 0 && s.find(r.ID) >= 0 {
+		return s.refuse(p, "mvcc: duplicate watch ID provided on the WatchStream")
+	}
+	r.NoPut, r.NoDelete = slices.Contains(r.Filters, noPut), slices.Contains(r.Filters, noDelete)
+	w := &watch{id: r.ID, oneKey: len(r.RangeEnd) == 0}
+	created := sim.NewFuture[bool]()
+	w.call = s.member.Start(s.metadata, &r.WatchRequest, func(response any, err error, more bool) {
+		if !more {
+			created.Resolve(false, err)
+			return
+		}
+		m := &watchResponse{WatchResponse: *response.(*raft.WatchResponse), ID: w.id}
+		switch {
+		case m.Created && m.Canceled:
+			m.ID = noWatch
+		case m.Created:
+			m.ID = s.add(w)
+			created.Resolve(true, nil)
+		case m.CompactRevision != 0:
+			m.Header.Revision, m.CancelReason, w.oneKey = 0, "", false
+			s.owe(0)
+		}
+		s.sendEvents(m, r.Fragment)
+	})
+	defer func() {
+		if !created.Done() { // the stream has ended meanwhile
+			s.member.Cancel(w.call)
+		}
+	}()
+	open, err := created.Await(p, sim.Forever)
+	if err != nil {
+		return s.refuse(p, raft.Status(err))
+	}
+	if open && r.StartRevision > 0 {
+		s.owe(1)
+		p.Scope().After(raft.WatchSyncEvery, "watch sync", func() { s.owe(-1) })
+	}
+	return nil
+}
+
+// add notes a watch, and returns its ID: the next free one, unless the client has chosen it.
+func (s *watchStream) add(w *watch) int64 {
+	if w.id == 0 {
+		for s.find(s.nextID) >= 0 {
+			s.nextID++
+		}
+		w.id = s.nextID
+		s.nextID++
+	}
+	s.watches = append(s.watches, w)
+	return w.id
+}
+
+// sendEvents sends a response; if the client allows it, in fragments that are smaller than the largest message.
+func (s *watchStream) sendEvents(m *watchResponse, inFragments bool) {
+	if inFragments && s.Heard() {
+		const rest = 64 // the header and the ID take less
+		all, first, size := m.Events, 0, rest
+		for i := range all {
+			n := len(appendPart(nil, 11, marshal(&all[i])))
+			if size += n; size >= s.member.MaxMessageBytes() && i > first {
+				m.Events, m.Fragment = all[first:i], true
+				s.send(m)
+				first, size = i, rest+n
+			}
+		}
+		m.Events, m.Fragment = all[first:], false
+	}
+	s.send(m)
+}
+
+func (s *watchStream) refuse(p *sim.Proc, reason string) error {
+	return s.tell(p, noWatch, raft.WatchResponse{Created: true, Canceled: true, CancelReason: reason})
+}
+
+func (s *watchStream) cancel(p *sim.Proc, id int64) error {
+	i := s.find(id)
+	if i < 0 {
+		return nil
+	}
+	s.member.Cancel(s.watches[i].call)
+	s.watches = slices.Delete(s.watches, i, i+1)
+	return s.tell(p, id, raft.WatchResponse{Canceled: true})
+}
+
+// tell sends a response with the member's header.
+func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) error {
+	state, err := s.member.Do(p, raft.Metadata{}, &raft.WatchStateRequest{})
+	if err == nil {
+		response.Header = state.(*raft.WatchStateResponse).Header
+		s.send(&watchResponse{WatchResponse: response, ID: id})
+	}
+	return err
+}
+
+// progress tells the revision that all watches have reached. It is sent as the answer arrives, before any later event.
+func (s *watchStream) progress(p *sim.Proc) error {
+	request := &raft.WatchStateRequest{}
+	for _, w := range s.watches {
+		request.Watches = append(request.Watches, w.call)
+	}
+	done := sim.NewFuture[bool]()
+	defer s.member.Cancel(s.member.Start(raft.Metadata{}, request, func(response any, err error, _ bool) {
+		if state, ok := response.(*raft.WatchStateResponse); ok && state.Progress {
+			s.send(&watchResponse{WatchResponse: raft.WatchResponse{Header: state.Header}, ID: noWatch})
+		}
+		done.Resolve(true, err)
+	}))
+	_, err := done.Await(p, sim.Forever)
+	return err
+}

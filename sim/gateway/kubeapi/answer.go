@@ -1,0 +1,228 @@
+package kubeapi
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"ksim/sim/api"
+	"ksim/sim/gateway"
+)
+
+// Models how an API server writes objects, lists and errors (apiserver pkg/endpoints/handlers/response.go and
+// responsewriters, v0.36). Leaves out: compression, and the headers of auditing and of priority and fairness.
+
+// warn adds warnings to the answer, each once.
+func (x *exchange) warn(list ...string) {
+	for _, text := range list {
+		if text != "" && !slices.Contains(x.warnings, text) {
+			x.warnings = append(x.warnings, text)
+		}
+	}
+}
+
+// begin sends the header of the answer, to which it adds the warnings.
+func (x *exchange) begin(status int, header gateway.Header) {
+	header["Cache-Control"] = []string{"no-cache, private"}
+	for _, text := range x.warnings {
+		line, err := utilnet.NewWarningHeader(299, "", strings.Join(strings.Fields(text), " "))
+		if err == nil { // a real server also drops a warning with control characters
+			header["Warning"] = append(header["Warning"], line)
+		}
+	}
+	x.begun = true
+	x.call.Head(status, header)
+}
+
+// send writes a whole answer.
+func (x *exchange) send(status int, media string, body []byte) {
+	x.begin(status, gateway.Header{"Content-Type": {media}})
+	x.call.Write(body)
+}
+
+func failure(code int32, reason metav1.StatusReason, message string) error {
+	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: code, Reason: reason,
+		Message: message}}
+}
+
+// statusOf returns the Status of an error. Other errors than a server's are those of the simulated TLS handshake: the
+// real one is over by then, so the client is told as by a proxy.
+func statusOf(err error) *metav1.Status {
+	status := metav1.Status{Code: 502, Message: err.Error()}
+	var said apierrors.APIStatus
+	if errors.As(err, &said) {
+		status = said.Status()
+	}
+	status.TypeMeta, status.Status = statusKind, metav1.StatusFailure
+	status.Code = cmp.Or(status.Code, 500)
+	return &status
+}
+
+var statusKind = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
+
+// fail answers with the Status of an error.
+func (x *exchange) fail(why error) error {
+	status := statusOf(why)
+	if said := apierrors.APIStatus(nil); !errors.As(why, &said) { // during discovery, client-go shows only plain text
+		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
+		return nil
+	}
+	body, err := x.encode(status)
+	if err != nil {
+		return err
+	}
+	header := gateway.Header{"Content-Type": {x.format.media}}
+	if d := status.Details; d != nil && d.RetryAfterSeconds > 0 {
+		header["Retry-After"] = []string{strconv.Itoa(int(d.RetryAfterSeconds))}
+	}
+	x.begin(int(status.Code), header)
+	x.call.Write(body)
+	return nil
+}
+
+// answer writes what the server has said of a resource.
+func (x *exchange) answer(resp *api.Response) error {
+	if !x.call.Heard() {
+		return nil
+	}
+	body, err := x.encodeResponse(resp)
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	x.send(resp.Status, x.format.media, body)
+	return nil
+}
+
+func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
+	switch r := x.request; {
+	case r.Verb == api.List || r.Verb == api.DeleteCollection:
+		return x.encodeList(resp)
+	case resp.Object == nil: // a binding or an eviction
+		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Code: int32(resp.Status)})
+	case r.Verb == api.Delete && resp.Object.GetDeletionTimestamp() == nil && !returnsDeleted(r.Resource):
+		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
+			Name: r.Name, Group: x.route.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
+	}
+	obj, err := x.transformed(resp.Object, resp.Table)
+	if err != nil {
+		return nil, err
+	}
+	return x.encode(obj)
+}
+
+// returnsDeleted reports whether a deletion answers with the object that is gone, and not with a Status
+// (ReturnDeletedObject in pkg/registry/*/storage, v1.36).
+func returnsDeleted(r *api.Resource) bool {
+	switch r {
+	case api.Pods, api.PodTemplates, api.Namespaces, api.Services, api.ServiceAccounts, api.ResourceQuotas,
+		api.PersistentVolumes, api.PersistentVolumeClaims, api.StorageClasses, api.VolumeAttachments, api.CSIDrivers,
+		api.CSINodes, api.VolumeAttributesClasses:
+		return true
+	}
+	return r.GVK.Group == api.ResourceClaims.GVK.Group
+}
+
+// transformed returns one object in the form that the client has asked for, which may be its table.
+func (x *exchange) transformed(obj api.Object, t *metav1.Table) (runtime.Object, error) {
+	switch x.format.as {
+	case asTable:
+		return x.table(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
+	case asMetadata, asMetadataList:
+		return x.metadata(obj), nil
+	}
+	return x.shown(obj)
+}
+
+func (x *exchange) metadata(obj api.Object) *metav1.PartialObjectMetadata {
+	partial := meta.AsPartialObjectMetadata(obj)
+	partial.TypeMeta = x.format.meta(asMetadata)
+	return partial
+}
+
+// table completes the server's table, and leaves in each row as much of its object as the client has asked for.
+func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
+	t.TypeMeta, t.ListMeta = x.format.meta(asTable), list
+	for i := range t.Rows {
+		var err error
+		obj := t.Rows[i].Object.Object.(api.Object)
+		switch row := &t.Rows[i].Object; metav1.IncludeObjectPolicy(x.route.Query.Get("includeObject")) {
+		case metav1.IncludeNone:
+			row.Object = nil
+		case metav1.IncludeObject:
+			if row.Object, err = x.shown(obj); err != nil {
+				return nil, err
+			}
+		default:
+			row.Object = x.metadata(obj)
+		}
+	}
+	return t, nil
+}
+
+// list is a list of any kind.
+type list struct {
+	metav1.TypeMeta `json:",inline"`
+	Metadata        metav1.ListMeta  `json:"metadata"`
+	Items           []runtime.Object `json:"items"`
+}
+
+func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
+	l := list{Items: make([]runtime.Object, len(resp.Items)), Metadata: metav1.ListMeta{
+		ResourceVersion: resp.ResourceVersion, Continue: resp.Continue, RemainingItemCount: resp.RemainingItems}}
+	l.APIVersion, l.Kind = x.mapping.GVK.GroupVersion().String(), x.mapping.GVK.Kind+"List"
+	switch d := x.mapping.Resource.Definition; {
+	case x.format.as == asTable:
+		t, err := x.table(resp.Table, l.Metadata)
+		if err != nil {
+			return nil, err
+		}
+		return x.encode(t)
+	case x.format.as == asMetadataList:
+		l.TypeMeta = x.format.meta(asMetadataList)
+	case d != nil:
+		l.Kind = d.Spec.Names.ListKind
+	}
+	for i, item := range resp.Items {
+		obj, err := x.transformed(item, nil)
+		if err != nil {
+			return nil, err
+		}
+		if _, untyped := obj.(*unstructured.Unstructured); !untyped && x.format.as == "" {
+			obj.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{}) // the list says it
+		}
+		l.Items[i] = obj
+	}
+	if x.format.media == mediaProtobuf {
+		return l.protobuf()
+	}
+	return x.encodeText(&l)
+}
+
+// protobuf writes the list as all lists of the API are written: field 1 is the metadata, and field 2 an item.
+func (l *list) protobuf() ([]byte, error) {
+	var raw []byte
+	add := func(number byte, m interface{ Marshal() ([]byte, error) }) error {
+		data, err := m.Marshal()
+		raw = append(binary.AppendUvarint(append(raw, number<<3|2), uint64(len(data))), data...)
+		return err
+	}
+	err := add(1, &l.Metadata)
+	for i := 0; err == nil && i < len(l.Items); i++ {
+		err = add(2, l.Items[i].(message))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return wrap(l.TypeMeta, raw)
+}

@@ -1,0 +1,113 @@
+package kubeapi
+
+import (
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+	"ksim/sim/api/metrics"
+	"ksim/sim/api/route"
+	"ksim/sim/gateway/kubeapi/openapi"
+)
+
+// servePath answers a path that is not that of a resource: health, the version, discovery, OpenAPI, metrics.
+func (x *exchange) servePath() error {
+	if x.route.Method != "GET" && x.route.Method != "HEAD" {
+		if x.route.Resource != "" {
+			return route.NotFound()
+		}
+		return route.NotAllowed()
+	}
+	path := strings.TrimSuffix(x.route.Path, "/")
+	if strings.HasPrefix(path, "/openapi/") {
+		return x.serveOpenAPI(path)
+	}
+	if path == "/metrics" {
+		return x.serveMetrics()
+	}
+	if _, query, has := strings.Cut(x.route.URL, "?"); has {
+		path += "?" + query
+	}
+	if q, ok := metrics.Parse(path); ok && q.Resource != "" && x.accepted()[0].as == asTable {
+		return x.serveMetricsTable(q)
+	}
+	return x.passOn(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
+}
+
+// serveMetricsTable answers kubectl get podmetrics, and nodemetrics.
+func (x *exchange) serveMetricsTable(q metrics.Query) error {
+	t, err := q.Table(x.do)
+	if err != nil {
+		return err
+	}
+	x.format = x.accepted()[0]
+	x.format.media = mediaJSON
+	if t, err = x.table(t, metav1.ListMeta{}); err != nil {
+		return err
+	}
+	body, err := x.encodeText(t)
+	if err == nil {
+		x.send(200, mediaJSON, body)
+	}
+	return err
+}
+
+// passOn sends a request whose answer is a text, and writes that.
+func (x *exchange) passOn(r *api.Request) error {
+	resp, err := x.do(r)
+	if err != nil {
+		return err
+	}
+	media := "text/plain; charset=utf-8"
+	switch {
+	case resp.Status == 404 && r.Resource == nil && x.route.Resource != "":
+		return route.NotFound()
+	case resp.ContentType != "":
+		media = resp.ContentType
+	case strings.HasPrefix(resp.Body, "{"):
+		media = mediaJSON
+	}
+	x.send(resp.Status, media, []byte(resp.Body))
+	return nil
+}
+
+// mediaOpenAPIProtobuf is version 2 of OpenAPI as protobuf. Clients also write it with @ before v1.0.
+const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
+
+// serveOpenAPI answers with a document of what the server serves.
+func (x *exchange) serveOpenAPI(path string) error {
+	served, err := x.discover(path)
+	if err != nil || !x.call.Heard() {
+		return err
+	}
+	media := ""
+	for _, f := range x.accepted() {
+		name := strings.Replace(f.media, "@", ".", 1)
+		if media == "" && (name == mediaJSON || name == mediaOpenAPIProtobuf && path == "/openapi/v2") {
+			media = name
+		}
+	}
+	var body []byte
+	documents := openapi.Of(x.p.Kernel(), x.release)
+	switch below, v3 := strings.CutPrefix(path, "/openapi/v3"); {
+	case media == "":
+		return notAcceptable("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
+	case path == "/openapi/v2":
+		body, err = documents.V2(served.Custom, media != mediaJSON)
+	case !v3 || x.release.Minor < openapi.V3From:
+	case below == "":
+		body, err = documents.Index(served.Custom)
+	default:
+		body, err = documents.V3(served.Custom, below)
+	}
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	if body == nil {
+		return route.NotFound()
+	}
+	x.send(200, media, body)
+	return nil
+}

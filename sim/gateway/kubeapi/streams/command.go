@@ -1,0 +1,192 @@
+package streams
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/moby/spdystream/spdy"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/gateway"
+	"ksim/sim/node/kubelet"
+)
+
+// Models the protocol of exec and attach (k8s.io/kubelet pkg/cri/streaming/remotecommand, v0.36). No simulated program
+// asks for the size of its window, so messages about that are read and dropped.
+
+// The channels of a command, numbered as on a WebSocket.
+const (
+	stdin = iota
+	stdout
+	stderr
+	outcome
+	resize
+	closeSignal = 255 // of v5: the next byte names a channel that has ended
+)
+
+// channelNames are the values of the header streamType in SPDY. The first three are also the names of options.
+var channelNames = [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", outcome: "error", resize: "resize"}
+
+// channels carry the input and the output of a command.
+type channels interface {
+	// input waits for the client's next message. It returns nil if that is not for standard input.
+	input() (*kubelet.Input, error)
+	write(channel byte, data []byte)
+	close()
+}
+
+// command serves exec and attach.
+func (s *Stream) command(subresource string) error {
+	h, err := s.negotiate([]string{channelsV5, channelsV4}, []string{channelsV5, channelsV4})
+	if err != nil {
+		return err
+	}
+	options := s.switches("stdin", "stdout", "stderr", "tty")
+	if options.Has("tty") {
+		options.Del("stderr")
+	}
+	if !options.Has("stdin") && !options.Has("stdout") && !options.Has("stderr") {
+		return apierrors.NewBadRequest("you must specify at least 1 of stdin, stdout, stderr")
+	}
+	if subresource == "exec" {
+		options["command"] = s.Query["command"]
+	}
+	if _, err := s.open(options); err != nil {
+		return err
+	}
+	conn := s.upgrade(h)
+	var to channels
+	if h.webSocket {
+		to = openWebSocket(conn, options)
+	} else if to, err = openSPDY(conn, options); err != nil {
+		return err
+	}
+	return s.converse(conn, to, options)
+}
+
+// converse passes input and output on until the command has ended. The client waits for the command, except while the
+// command waits for the client.
+func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
+	inputs := 0
+	s.Call.Waits = gateway.ForAnswer
+	s.keepReading(conn, func() error {
+		input, err := to.input()
+		if input != nil && options.Has("stdin") {
+			inputs++
+			s.Call.Waits = gateway.ForAnswer
+			s.kubelet.Send(*input)
+		}
+		return err
+	})
+	for {
+		switch message := s.receive().(type) {
+		case kubelet.Output:
+			channel := byte(stdout)
+			if message.Stderr {
+				channel = stderr
+			}
+			if options.Has(channelNames[channel]) {
+				to.write(channel, message.Data)
+			}
+		case kubelet.Idle:
+			if message.Inputs == inputs {
+				s.Call.Waits = gateway.ForNothing
+			}
+		case kubelet.Exit:
+			text, _ := json.Marshal(statusOf(message)) // it has only texts
+			to.write(outcome, text)
+			to.close()
+			return nil
+		case end:
+			return message.err
+		}
+	}
+}
+
+// statusOf returns how a command has ended, as the client reads it.
+func statusOf(exit kubelet.Exit) metav1.Status {
+	switch {
+	case exit.Error != "":
+		return metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonInternalError, Code: 500,
+			Message: exit.Error}
+	case exit.Status != 0:
+		return metav1.Status{Status: metav1.StatusFailure, Reason: "NonZeroExitCode",
+			Message: fmt.Sprintf("command terminated with non-zero exit code: exit status %d", exit.Status),
+			Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: "ExitCode", Message: fmt.Sprint(exit.Status)}}}}
+	}
+	return metav1.Status{Status: metav1.StatusSuccess}
+}
+
+// webSocketChannels are channels whose number is the first byte of each message.
+type webSocketChannels struct{ webSocket }
+
+// openWebSocket tells the client that the connection is ready, with an empty message on the first channel it reads.
+func openWebSocket(conn *socket, options url.Values) channels {
+	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdout)
+	for first < outcome && !options.Has(channelNames[first]) {
+		first++
+	}
+	w.write(first, nil)
+	return w
+}
+
+func (w *webSocketChannels) input() (*kubelet.Input, error) {
+	switch message, err := w.message(); {
+	case len(message) > 1 && message[0] == stdin:
+		return &kubelet.Input{Data: message[1:]}, nil
+	case slices.Equal(message, []byte{closeSignal, stdin}):
+		return &kubelet.Input{End: true}, nil
+	default:
+		return nil, err
+	}
+}
+
+func (w *webSocketChannels) write(channel byte, data []byte) {
+	w.send(opBinary, append([]byte{channel}, data...))
+}
+
+// spdyChannels are channels that have a stream each.
+type spdyChannels struct {
+	mux     *multiplexer
+	streams [len(channelNames)]spdy.StreamId
+	early   []arrival // that came while the client was opening its streams
+}
+
+// openSPDY waits until the client has opened a stream for each channel.
+func openSPDY(conn *socket, options url.Values) (channels, error) {
+	c := &spdyChannels{mux: newMultiplexer(conn)}
+	for channel, option := range [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", resize: "tty"} {
+		for (channel == outcome || options.Has(option)) && c.streams[channel] == 0 {
+			a, err := c.mux.next()
+			if err != nil {
+				return nil, err
+			}
+			if opened := slices.Index(channelNames[:], a.opens.Get("Streamtype")); opened >= 0 {
+				c.streams[opened] = a.stream
+			} else {
+				c.early = append(c.early, a)
+			}
+		}
+	}
+	return c, nil
+}
+
+func (c *spdyChannels) input() (_ *kubelet.Input, err error) {
+	var a arrival
+	if len(c.early) > 0 {
+		a, c.early = c.early[0], c.early[1:]
+	} else if a, err = c.mux.next(); err != nil {
+		return nil, err
+	}
+	if a.stream != c.streams[stdin] {
+		return nil, nil
+	}
+	return &kubelet.Input{Data: a.data, End: a.ends}, nil
+}
+
+func (c *spdyChannels) write(channel byte, data []byte) { c.mux.write(c.streams[channel], data) }
+
+func (c *spdyChannels) close() { c.mux.finish(c.streams[:]...) }

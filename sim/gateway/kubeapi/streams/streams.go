@@ -1,0 +1,197 @@
+// Package streams connects real clients with containers: logs, exec, attach and port-forward.
+//
+// It speaks WebSocket and SPDY with the client, and exchanges messages with the kubelet, through the API server.
+//
+// What always holds: everything that a client gets has come from a kubelet over the simulated network, so a stream
+// stalls or breaks when a part of its way does.
+//
+// The handler's process receives what the kubelet sends, and a second one reads the client's frames. Start reading at
+// Stream.Serve.
+package streams
+
+import (
+	"fmt"
+	"io"
+	"net/url"
+	"strconv"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"ksim/sim"
+	"ksim/sim/gateway"
+	"ksim/sim/hardware"
+	"ksim/sim/node/kubelet"
+)
+
+// Models the subresources log, exec, attach and portforward of pods (pkg/registry/core/pod/rest, v1.36). Leaves out:
+// the option stream of logs, whose feature gate is off.
+
+// Stream is one request for a stream.
+type Stream struct {
+	Proc  *sim.Proc
+	Call  *gateway.Call
+	Pod   string
+	Query url.Values
+	// Begin sends the header of the answer.
+	Begin func(status int, header gateway.Header)
+	// Open sends the request to the API server, with a path as api.Request has it.
+	Open func(path string, on func(message any), ended func(error)) *hardware.Exchange
+
+	kubelet  *hardware.Exchange
+	messages *sim.Queue[any] // from the kubelet; the last one is an end
+}
+
+// end is the last message of a stream.
+type end struct{ err error }
+
+// Serve answers a request for a subresource. An error before Begin is one for the client to read; after it, the answer
+// must break off.
+func (s *Stream) Serve(subresource string) error {
+	defer func() {
+		if s.kubelet != nil {
+			s.kubelet.Cancel()
+		}
+	}()
+	switch subresource {
+	case "log":
+		return s.log()
+	case "portforward":
+		return s.portForward()
+	}
+	return s.command(subresource)
+}
+
+// open asks the kubelet for the stream and returns its first message. That is nil if there is nothing to stream.
+func (s *Stream) open(options url.Values) (*kubelet.Opened, error) {
+	s.messages = sim.NewQueue[any](s.Proc.Kernel())
+	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
+	first := s.receive()
+	if opened, ok := first.(kubelet.Opened); ok {
+		return &opened, nil
+	}
+	return nil, first.(end).err
+}
+
+func (s *Stream) finish(err error) { s.messages.Put(end{err}) }
+
+func (s *Stream) receive() any {
+	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no deadline
+	return message
+}
+
+// switches returns those of some boolean options that are set (Convert_Slice_string_To_bool of apimachinery).
+func (s *Stream) switches(names ...string) url.Values {
+	options := url.Values{}
+	for _, name := range names {
+		if value, err := strconv.ParseBool(s.Query.Get(name)); s.Query.Has(name) && (value || err != nil) {
+			options.Set(name, "true")
+		}
+	}
+	return options
+}
+
+func (s *Stream) log() error {
+	options, err := s.logOptions()
+	if err != nil {
+		return err
+	}
+	feed, err := s.Feed()
+	if err != nil {
+		return err
+	}
+	switch opened, err := s.open(options); {
+	case err != nil:
+		return err
+	case opened == nil: // the pod has no node yet
+		s.Begin(204, gateway.Header{})
+		return nil
+	}
+	write := s.Call.Write
+	if feed == nil {
+		s.Begin(200, gateway.Header{"Content-Type": {"text/plain"}})
+	} else {
+		feed.Begin(s.finish)
+		write = func(data []byte) { feed.Send(data, false) }
+		write(nil) // says that the log is open
+	}
+	for {
+		switch message := s.receive().(type) {
+		case kubelet.Output:
+			write(message.Data)
+		case kubelet.Idle:
+			s.Call.Waits = gateway.ForNothing
+		case end:
+			if message.err == nil {
+				feed.Close()
+			}
+			return message.err
+		}
+	}
+}
+
+// logOptions returns the options of a log for the kubelet (ValidatePodLogOptions).
+func (s *Stream) logOptions() (url.Values, error) {
+	options := s.switches("follow", "previous", "timestamps")
+	var wrong field.ErrorList
+	for _, o := range [...]struct {
+		name, rule string
+		least      int64
+	}{
+		{"tailLines", "must be greater than or equal to 0", 0},
+		{"limitBytes", "must be greater than 0", 1},
+		{"sinceSeconds", "must be greater than 0", 1},
+	} {
+		if !s.Query.Has(o.name) {
+			continue
+		}
+		n, err := strconv.ParseInt(s.Query.Get(o.name), 10, 64)
+		if err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+		if options.Set(o.name, fmt.Sprint(n)); n < o.least {
+			wrong = append(wrong, field.Invalid(field.NewPath(o.name), n, o.rule))
+		}
+	}
+	if since := s.Query.Get("sinceTime"); since != "" {
+		if _, err := time.Parse(time.RFC3339, since); err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+		if options.Set("sinceTime", since); options.Has("sinceSeconds") {
+			wrong = append(wrong, field.Forbidden(field.NewPath(""),
+				"at most one of `sinceTime` or `sinceSeconds` may be specified"))
+		}
+	}
+	if len(wrong) > 0 {
+		return nil, apierrors.NewInvalid(schema.GroupKind{Kind: "PodLogOptions"}, s.Pod, wrong)
+	}
+	return options, nil
+}
+
+// socket is the client's connection after the upgrade.
+type socket struct {
+	call   *gateway.Call
+	reader *sim.Proc // the process that calls Read
+	unread string
+}
+
+// Read implements io.Reader. It waits in virtual time.
+func (s *socket) Read(b []byte) (int, error) {
+	for s.unread == "" {
+		var more bool
+		if s.unread, more = s.call.Next(s.reader); !more {
+			return 0, io.EOF
+		}
+	}
+	n := copy(b, s.unread)
+	s.unread = s.unread[n:]
+	return n, nil
+}
+
+// Write implements io.Writer. It cannot fail.
+func (s *socket) Write(b []byte) (int, error) {
+	s.call.Write(append([]byte(nil), b...))
+	return len(b), nil
+}

@@ -1,0 +1,126 @@
+package kubeapi
+
+import (
+	"encoding/binary"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/gateway"
+	"ksim/sim/gateway/kubeapi/streams"
+)
+
+// Models how an API server writes a watch (apiserver pkg/endpoints/handlers/watch.go, v0.36). Leaves out: the end of a
+// watch whose client reads too slowly.
+
+// watch is a watch that is being written.
+type watch struct {
+	*exchange
+	feed   *streams.Feed // nil: the client uses no WebSocket
+	ended  *sim.Future[struct{}]
+	headed bool // a table with its columns has been sent
+}
+
+// serveWatch writes events until the server ends the watch.
+func (x *exchange) serveWatch() error {
+	if x.format.media == mediaYAML {
+		x.format.media = mediaJSON
+		return notAcceptable("only the following media types are accepted: application/json, " +
+			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
+	}
+	feed, err := (&streams.Stream{Proc: x.p, Call: x.call, Begin: x.begin}).Feed()
+	if err != nil {
+		return err
+	}
+	if err := x.identify(x.request); err != nil {
+		return err
+	}
+	w := &watch{exchange: x, feed: feed, ended: sim.NewFuture[struct{}]()}
+	defer x.transport.Stream(x.Address, x.request, w.receive, w.end).Cancel()
+	if _, err = w.ended.Await(x.p, sim.Forever); err == nil {
+		feed.Close()
+	}
+	return err
+}
+
+func (w *watch) end(err error) { w.ended.Resolve(struct{}{}, err) }
+
+func (w *watch) receive(message any) {
+	switch m := message.(type) {
+	case *api.Response:
+		media := w.format.media
+		if media == mediaProtobuf {
+			media += ";stream=watch"
+		}
+		if w.call.Waits = w.waitsFor(); w.feed != nil {
+			w.feed.Begin(w.end)
+		} else {
+			w.begin(m.Status, gateway.Header{"Content-Type": {media}})
+		}
+	case *api.WatchEvent:
+		if !w.call.Heard() {
+			return
+		}
+		data, err := w.frame(m)
+		if err != nil {
+			data, _ = w.frame(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: it is a Status
+		}
+		switch text := w.format.media != mediaProtobuf; {
+		case w.feed != nil:
+			w.feed.Send(data, text)
+		case text:
+			w.call.Write(data)
+		default:
+			w.call.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
+		}
+	}
+}
+
+// waitsFor says whether the client waits for a change of one object, or only listens.
+func (w *watch) waitsFor() gateway.Wait {
+	one := w.request.Name != ""
+	if selector := w.request.FieldSelector; !one && selector != nil {
+		_, one = selector.RequiresExactMatch("metadata.name")
+	}
+	if one {
+		return gateway.ForChange
+	}
+	return gateway.ForNothing
+}
+
+// frame returns the bytes of one event: a line of JSON, or a protobuf message.
+func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
+	obj, err := w.content(e)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := w.encode(obj)
+	if err != nil {
+		return nil, err
+	}
+	event := metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Raw: raw}}
+	if w.format.media != mediaProtobuf {
+		return w.encodeText(&event)
+	}
+	return event.Marshal()
+}
+
+func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
+	if e.Type == api.Error {
+		return statusOf(e.Err), nil
+	}
+	if t := e.Table; t != nil {
+		if e.Type == api.Bookmark { // its row has the metadata, and empty cells
+			t.Rows = []metav1.TableRow{{Cells: slices.Repeat([]any{""}, len(t.ColumnDefinitions)),
+				Object: runtime.RawExtension{Object: e.Object}}}
+		}
+		if w.headed {
+			t.ColumnDefinitions = nil
+		}
+		w.headed = true
+	}
+	return w.transformed(e.Object, e.Table)
+}

@@ -1,0 +1,149 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// line is a Message in a recording. A body that is no text is in Binary.
+type line struct {
+	At         string `json:"at"`
+	Does       Action `json:"does"`
+	Connection int    `json:"connection"`
+	Call       int    `json:"call,omitempty"`
+	API        string `json:"api,omitempty"`
+	Address    string `json:"address,omitempty"`
+	Method     string `json:"method,omitempty"`
+	URL        string `json:"url,omitempty"`
+	Header     Header `json:"header,omitempty"`
+	Streams    bool   `json:"streams,omitempty"`
+	Body       string `json:"body,omitempty"`
+	Binary     []byte `json:"base64,omitempty"`
+}
+
+// Recording returns messages as text, with one JSON object on each line.
+func Recording(messages []*Message) string {
+	var text bytes.Buffer
+	out := json.NewEncoder(&text)
+	out.SetEscapeHTML(false)
+	for _, m := range messages {
+		l := line{m.At.String(), m.Does, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streams,
+			m.Body, nil}
+		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, unprintable) {
+			l.Body, l.Binary = "", []byte(m.Body)
+		}
+		_ = out.Encode(l) // it has only strings and numbers
+	}
+	return strings.ReplaceAll(text.String(), "$", `\u0024`) // in a scenario, ${name} would be a parameter
+}
+
+// unprintable reports whether a character would make a recording hard to read, or is not allowed in YAML.
+func unprintable(r rune) bool {
+	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff
+}
+
+// ReadRecording reads what Recording has written for a cluster with these ports. An error names the line, counted from
+// 1.
+func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
+	number, last, seen := 0, time.Duration(0), begun{}
+	for text := range strings.Lines(text) {
+		if number++; strings.TrimSpace(text) == "" {
+			continue
+		}
+		m, err := readLine(text)
+		if err == nil && m.At < last {
+			err = fmt.Errorf("at: %s is before the line above (%s)", m.At, last)
+		}
+		if err == nil {
+			err = cmp.Or(seen.add(m), checkPort(m, ports))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
+		messages, last = append(messages, m), m.At
+	}
+	return messages, nil
+}
+
+// begun maps the numbers of a connection and a call to the message that began it. Entries stay after their end, because
+// a real client may still send a last message.
+type begun map[[2]int]*Message
+
+// add returns an error if a message does not belong to a connection or a call of the lines above.
+func (b begun) add(m *Message) error {
+	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
+	ofCall, begins := m.Does != Connect && m.Does != Close, m.Does == Connect || m.Does == Request
+	switch {
+	case m.Connection < 1:
+		return fmt.Errorf("connection: %d, want a number from 1 on", m.Connection)
+	case ofCall && m.Call < 1:
+		return fmt.Errorf("call: %d, want a number from 1 on", m.Call)
+	case !ofCall && m.Call != 0:
+		return fmt.Errorf("call: a line that does %q has no call", m.Does)
+	case m.Does != Connect && connection == nil:
+		return fmt.Errorf("connection: no line above opens connection %d", m.Connection)
+	case m.Does == Connect && connection != nil:
+		return fmt.Errorf("connection: %d was opened at %s already; each connection needs its own number", m.Connection,
+			connection.At)
+	case m.Does == Request && call != nil:
+		return fmt.Errorf("call: %d was begun at %s already; each call needs its own number", m.Call, call.At)
+	case begins:
+		b[[2]int{m.Connection, m.Call}] = m
+	case call == nil:
+		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
+	case (m.Does == Send || m.Does == Finish) && !call.Streams:
+		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Does, m.Call)
+	}
+	return nil
+}
+
+// checkPort returns an error if a message dials an address at which the cluster does not offer that API.
+func checkPort(m *Message, ports []Port) error {
+	if m.Does != Connect {
+		return nil
+	}
+	var addresses []string
+	for _, p := range ports {
+		if p.API == m.API {
+			addresses = append(addresses, p.Address)
+		}
+	}
+	if slices.Contains(addresses, m.Address) {
+		return nil
+	}
+	return fmt.Errorf("address: %q, but this cluster offers %s at: %s", m.Address, m.API,
+		cmp.Or(strings.Join(addresses, ", "), "no address"))
+}
+
+func readLine(text string) (*Message, error) {
+	var l line
+	in := json.NewDecoder(strings.NewReader(text))
+	in.DisallowUnknownFields()
+	if err := in.Decode(&l); err != nil {
+		return nil, fmt.Errorf("want a JSON object as ksim serve --save writes it: %w", err)
+	}
+	if in.More() {
+		return nil, errors.New("want one JSON object on each line, and nothing after it")
+	}
+	at, err := time.ParseDuration(l.At)
+	actions := []Action{Connect, Request, Send, Finish, Cancel, Close}
+	switch {
+	case err != nil || at <= 0:
+		return nil, fmt.Errorf("at: %q, want a time after the start, such as 1m5.2s", l.At)
+	case !slices.Contains(actions, l.Does):
+		return nil, fmt.Errorf("does: %q, want one of %s", l.Does, actions)
+	case l.Does == Connect && l.API != Kubernetes && l.API != Etcd:
+		return nil, fmt.Errorf("api: %q, want %s or %s", l.API, Kubernetes, Etcd)
+	case l.Does == Request && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
+		return nil, errors.New("a request needs a method, and a url that begins with /")
+	}
+	return &Message{at, l.Does, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streams,
+		l.Body + string(l.Binary)}, nil
+}

@@ -1,0 +1,262 @@
+package containerd
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd/images"
+)
+
+// Models what a container's server offers: the ports and pages of its image and of its annotation. If ksim knows
+// neither, or the pod replaces the server's configuration, it answers every path of the ports that the pod names.
+// Leaves out: methods other than GET, TLS, what servers log.
+
+// offer is what the server of a container listens on and answers. Probes, Services and commands all read it.
+type offer struct {
+	images.Serves
+	entry   *images.Entry // of the table; empty if the container runs another program
+	argv    []string
+	root    string // the directory that it serves; "": none
+	guessed bool   // it answers every path
+	anyPort bool
+}
+
+// offer returns what the container serves.
+func (c *Container) offer() *offer {
+	if c.offered == nil {
+		c.offered = c.offerOf(c.Argv)
+	}
+	return c.offered
+}
+
+// offerOf finds out what a command serves in the container.
+func (c *Container) offerOf(argv []string) *offer {
+	o := &offer{entry: &images.Entry{}, argv: argv}
+	image, described := images.Find(c.Image, argv), c.Behaviour.Serves
+	switch {
+	case len(argv) > 0 && listens(argv):
+		o.Paths = []string{"/*"}
+		for _, word := range argv {
+			if port, err := strconv.Atoi(word); err == nil {
+				o.TCP = append(o.TCP, port)
+			}
+		}
+	case image.Entry == nil || !c.runsServerOf(image, argv):
+		o.guessed = described == nil
+	default:
+		o.entry, o.Serves = image.Entry, image.Serves
+		o.root = cmp.Or(c.setting(argv, image.RootFrom...), image.Root)
+		address := c.setting(argv, image.PortFrom...)
+		if port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:]); err == nil {
+			o.TCP = []int{port}
+		}
+		o.guessed = described == nil && (image.UnknownPorts || c.reconfigured(image.Entry))
+	}
+	if described != nil {
+		o.TCP, o.UDP = slices.Concat(o.TCP, described.TCP), slices.Concat(o.UDP, described.UDP)
+		o.Paths = slices.Concat(o.Paths, described.Paths)
+	}
+	if o.guessed || described != nil && len(o.TCP)+len(o.UDP) == 0 {
+		o.TCP, o.UDP = slices.Concat(o.TCP, c.Ports, c.Probed), slices.Concat(o.UDP, c.UDPPorts)
+		o.anyPort = len(c.Ports)+len(c.UDPPorts) == 0 // a pod does not have to declare its ports
+	}
+	return o
+}
+
+// runsServerOf reports whether a command starts the server that the table describes.
+func (c *Container) runsServerOf(image images.Image, argv []string) bool {
+	if len(argv) > 0 && images.Lists(image.Servers, argv[0]) {
+		return true
+	}
+	return c.shell == nil && !image.Shell && c.usesEntrypoint()
+}
+
+// usesEntrypoint reports whether the container starts its image's own program, perhaps with arguments.
+func (c *Container) usesEntrypoint() bool {
+	return len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || c.ArgsOnly && (c.image.Entry == nil || !c.image.Shell)
+}
+
+// reconfigured reports whether the pod gives a known server a configuration of its own, which ksim does not read.
+func (c *Container) reconfigured(e *images.Entry) bool {
+	command := strings.Join(c.Argv, " ")
+	return strings.Contains(command, ".conf") || strings.Contains(command, "--config") ||
+		slices.ContainsFunc(e.Config, func(dir string) bool { return c.touchesVolume(dir) || strings.Contains(command, dir) })
+}
+
+// setting returns the value of the first of some options (-name) or variables ($NAME) that is set, "" if none is.
+func (c *Container) setting(argv []string, names ...string) string {
+	for _, name := range names {
+		if variable, ok := strings.CutPrefix(name, "$"); ok && c.Variables != nil && c.Variables()[variable] != "" {
+			return c.Variables()[variable]
+		}
+		for i, arg := range argv {
+			flag, value, joined := strings.Cut(arg, "=")
+			switch {
+			case flag != name && flag != "-"+name:
+			case joined:
+				return strings.Trim(value, `"`)
+			case i+1 < len(argv):
+				return argv[i+1]
+			}
+		}
+	}
+	return ""
+}
+
+// listensOn reports whether the server has a port. named is false if ksim only assumes that.
+func (o *offer) listensOn(port int, udp bool) (listens, named bool) {
+	named = udp && slices.Contains(o.UDP, port) || !udp && slices.Contains(o.TCP, port)
+	return named || o.anyPort, named
+}
+
+// Speaks reports whether the container's server may speak a protocol: http, https or grpc.
+func (c *Container) Speaks(protocol string) bool {
+	o := c.offer()
+	if o.entry.Name == "" || o.guessed || c.Behaviour.Serves != nil {
+		return true
+	}
+	return slices.Contains(o.entry.Speaks, protocol) || o.entry.Speaks == nil && protocol == "http"
+}
+
+// Page is what a server answers to a GET: it is a hardware.HTTPAnswer.
+type Page struct {
+	Status  int // 0: the server does not speak HTTP, and closes the connection
+	Body    string
+	Type    string // of its content; "": there is none
+	Server  string // as the header of that name has it; "": none
+	Unknown string // the image, if ksim only assumes the answer
+	From    string // the name of the image that answers, without registry and tag: people see which application it is
+}
+
+// HTTPStatus returns the page.
+func (p *Page) HTTPStatus() (status int, body string) { return p.Status, p.Body }
+
+const (
+	plainText = "text/plain; charset=utf-8"
+	htmlText  = "text/html"
+)
+
+// lastAnswer is the page that a container has sent last. A traffic probe asks for the same path many times a second.
+type lastAnswer struct {
+	path string
+	page *Page
+	file string // the page is valid while the machine has no such file; "": it depends on no file
+	once bool   // the page cannot be sent again
+}
+
+// Get returns the answer to a GET of a path. Nobody may change it.
+func (c *Container) Get(asked string) *Page {
+	if last := &c.last; last.page != nil && last.path == asked && !last.once {
+		if _, err := c.runtime.machine.Disk().Read(last.file); err != nil {
+			return last.page
+		}
+	}
+	c.last = lastAnswer{path: asked}
+	page := c.page("/" + strings.TrimPrefix(asked, "/"))
+	page.From, page.Server = path.Base(c.image.Repository), c.fill(c.offer().entry.Header, "")
+	c.last.page = page
+	return page
+}
+
+func (c *Container) page(asked string) *Page {
+	o := c.offer()
+	file, query, _ := strings.Cut(asked, "?")
+	if o.root != "" {
+		if page := c.servedFile(o.root, file); page != nil {
+			return page
+		}
+	}
+	c.last.once = c.last.once || o.entry.Sick > 0
+	switch {
+	case !c.Speaks("http"):
+		return &Page{}
+	case o.entry.Sick > 0 && file == "/healthz" && c.runtime.kernel.Now().Sub(c.Started) >= o.entry.Sick:
+		return &Page{Status: 500, Type: plainText, Body: "error"}
+	case o.entry.Page == "netexec":
+		return c.netexec(file, query)
+	case o.Answers(file), file == "/" && o.root == "" && !o.guessed:
+		return &Page{Status: 200, Type: plainText, Body: c.fill(images.Text(o.entry.Page), asked)}
+	case o.guessed:
+		return &Page{Status: 200, Unknown: c.Image}
+	case o.entry.Missing != "":
+		return &Page{Status: 404, Type: htmlText, Body: c.fill(images.Text(o.entry.Missing), asked)}
+	}
+	return &Page{Status: 404, Type: plainText, Body: "404 page not found\n"}
+}
+
+// servedFile is the answer of a server for files, nil if it has no such file.
+func (c *Container) servedFile(root, file string) *Page {
+	at := path.Join("/", root, file)
+	index := strings.HasSuffix(file, "/")
+	if index {
+		at = path.Join(at, "index.html")
+	}
+	if c.touchesVolume(root) {
+		c.unpack()
+	}
+	c.last.file = c.hostPath(at)
+	text, err := c.runtime.machine.Disk().ReadFile(c.last.file)
+	if !c.unpacked && slices.Contains(c.imageFiles(), at) {
+		text, err = []byte(c.fill(c.image.FileText(at), "")), nil
+	}
+	switch missing := c.offer().entry.Missing; {
+	case err == nil:
+		c.last.once = true
+		kind := map[string]string{".html": htmlText, ".json": "application/json", ".txt": "text/plain"}[path.Ext(at)]
+		return &Page{Status: 200, Type: kind, Body: string(text)}
+	case file == "/" && missing == "nginx-404" && !c.offer().guessed: // nginx does not list a directory
+		return &Page{Status: 403, Type: htmlText,
+			Body: strings.ReplaceAll(c.fill(images.Text(missing), ""), "404 Not Found", "403 Forbidden")}
+	}
+	return nil
+}
+
+// netexec is the test server of Kubernetes' own tests (test/images/agnhost/netexec, v1.36).
+func (c *Container) netexec(file, query string) *Page {
+	page := &Page{Status: 200, Type: plainText}
+	switch file {
+	case "/hostname", "/hostName":
+		page.Body = c.Pod
+	case "/echo":
+		page.Body = strings.TrimPrefix(query, "msg=")
+	case "/healthz":
+	default:
+		c.last.once = true
+		page.Body = "NOW: " + c.runtime.machine.Clock().Now().UTC().Format("2006-01-02 15:04:05.999999999 -0700 MST")
+	}
+	return page
+}
+
+// fill replaces the names in braces in a text of the table.
+func (c *Container) fill(text, asked string) string {
+	if !strings.Contains(text, "{") || c.image.Entry == nil {
+		return text
+	}
+	version, _, _ := strings.Cut(c.image.Tag, "-")
+	if strings.Count(version, ".") != 2 {
+		version = c.image.Version
+	}
+	port := ""
+	if len(c.image.TCP) > 0 {
+		port = strconv.Itoa(c.image.TCP[0])
+	}
+	return strings.NewReplacer("{pod}", c.Pod, "{ip}", c.address(), "{path}", asked, "{version}", version,
+		"{port}", port, "{tag}", strings.TrimPrefix(strings.Replace(c.image.Tag, "latest", "1.0", 1), "v"),
+		"{text}", cmp.Or(c.setting(c.Argv, "-text"), "hello-world")).Replace(text)
+}
+
+// Steady reports whether the container's answers change only at NextChange. If a command may change them later, the
+// checker is resumed then.
+func (c *Container) Steady(checker hardware.Checker) bool {
+	if c.offer().root == "" {
+		return true
+	}
+	if !c.unpacked && !slices.Contains(c.checkers, checker) {
+		c.checkers = append(c.checkers, checker)
+	}
+	return !c.unpacked
+}

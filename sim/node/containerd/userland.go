@@ -1,0 +1,297 @@
+package containerd
+
+import (
+	"bytes"
+	"cmp"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd/images"
+	"ksim/sim/userland/bash"
+	"ksim/sim/userland/program"
+)
+
+// Models what runs in a container whose command is a shell, or one of the small programs that every image of a Linux
+// distribution has. Leaves out: the rights of users.
+
+// isShell reports whether a program is a shell.
+func isShell(name string) bool {
+	return slices.Contains([]string{"sh", "bash", "ash", "dash"}, path.Base(name))
+}
+
+// command returns what the userland runs in the container; nil: its program is another, as that of most images.
+func (c *Container) command() []string {
+	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.Shell {
+		return []string{"sh"}
+	}
+	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.Plays(c.Argv) {
+		return nil
+	}
+	return c.Argv
+}
+
+// main runs a command as the first process of the container.
+func (c *Container) main(argv []string) {
+	r, log := c.runtime, &logWriter{container: c}
+	switch {
+	case !c.Stdin:
+		c.stdin = program.Text("")
+	case c.TTY:
+		c.stdin = program.NewTTY(log)
+		c.stdin.TTY().Interrupt = c.Interrupt
+	default:
+		c.stdin = &program.Pipe{}
+	}
+	c.shell = r.machine.StartInit(path.Base(argv[0]), func(p *hardware.Process) {
+		p.OnTerm(func() {}) // the kernel keeps signals from the first process of a container that does not handle them
+		p.Go(p.Name, func(proc *sim.Proc) {
+			shell := c.newShell(p, c.findOwn)
+			c.meterScript(p, shell.Budget)
+			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
+			log.end()
+			p.Exit(status, "")
+		})
+	})
+	c.shell.Contain(rootDir+c.ID, c.Mounts)
+	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
+}
+
+// Input returns the standard input of the container; nil: it has none, or ksim does not run its program.
+func (c *Container) Input() *program.Pipe {
+	if !c.Stdin {
+		return nil
+	}
+	return c.stdin
+}
+
+// Feed writes to the standard input of the container, and ends it.
+func (c *Container) Feed(text string) {
+	if input := c.Input(); input != nil {
+		_, _ = input.Write([]byte(text)) // nobody may read it
+		input.End()
+	}
+}
+
+// Interrupt is Ctrl-C at the container's terminal: it ends a script.
+func (c *Container) Interrupt() {
+	if c.shell != nil && c.shell.Alive() {
+		c.shell.Exit(program.ExitInterrupted, "interrupted")
+	}
+}
+
+// newShell returns a shell that is process p in the container.
+func (c *Container) newShell(p *hardware.Process, find func(string) *program.Program) *bash.Shell {
+	shell := bash.New(c.Environment(), find)
+	shell.Lead(p)
+	return shell
+}
+
+// run runs a command to its end and returns the exit status.
+func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, streams program.Streams) int {
+	argv = slices.Clone(argv)
+	if name := path.Base(argv[0]); c.simulated(name) && !c.isScript(argv[0]) {
+		argv[0] = name
+	}
+	if _, isScript := inlineScript(argv); !isScript || !isShell(argv[0]) {
+		return shell.Replace(proc, argv, streams)
+	}
+	invocation := bash.ParseInvocation(argv[1:])
+	if status := shell.SetOptions(invocation.Options, streams); status != 0 {
+		return status
+	}
+	name, params := argv[0], invocation.Operands[1:]
+	if len(params) > 0 {
+		name, params = params[0], params[1:]
+	}
+	return shell.WithParams(name, params).Script(proc, invocation.Operands[0], streams)
+}
+
+// inlineScript returns the script of a command such as sh -c SCRIPT or env bash -euo pipefail -c SCRIPT.
+func inlineScript(argv []string) (script string, found bool) {
+	if len(argv) > 0 && path.Base(argv[0]) == "env" {
+		argv = argv[1:]
+		for len(argv) > 0 && strings.Contains(argv[0], "=") {
+			argv = argv[1:]
+		}
+	}
+	if len(argv) == 0 || !isShell(argv[0]) {
+		return "", false
+	}
+	invocation := bash.ParseInvocation(argv[1:])
+	if !invocation.Command || len(invocation.Operands) == 0 {
+		return "", false
+	}
+	return invocation.Operands[0], true
+}
+
+// Environment returns that of a process that begins in the container.
+func (c *Container) Environment() *program.Environment {
+	c.unpack()
+	env := program.NewEnvironment(c.runtime.tools().Host, c.runtime.machine)
+	env.HostPath, env.Dir, env.BusyBox = c.hostPath, path.Join("/", c.Dir), c.image.BusyBox()
+	env.Address, env.User = c.address(), c.User
+	clear(env.Vars)
+	if c.Variables != nil {
+		for name, value := range c.Variables() { // any order: each is another
+			env.Set(name, value)
+		}
+	}
+	env.Assign("PWD", env.Dir)
+	return env
+}
+
+func (r *Runtime) tools() Tools {
+	if r.options.Tools == nil {
+		return Tools{}
+	}
+	return *r.options.Tools
+}
+
+// logWriter puts what a container writes into its log, line by line.
+type logWriter struct {
+	container *Container
+	rest      []byte
+}
+
+func (w *logWriter) Write(b []byte) (int, error) {
+	w.rest = append(w.rest, b...)
+	for {
+		line, rest, whole := bytes.Cut(w.rest, []byte("\n"))
+		if !whole {
+			if c := w.container; c.Stdin && len(line) > 0 { // somebody may be attached, and sees it at once
+				c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: string(line), Partial: true})
+				w.rest = nil
+				c.tellReaders()
+			}
+			return len(b), nil
+		}
+		w.add(string(line))
+		w.rest = rest
+	}
+}
+
+func (w *logWriter) add(line string) {
+	c := w.container
+	c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: line})
+	c.tellReaders()
+}
+
+func (w *logWriter) end() {
+	if len(w.rest) > 0 {
+		w.add(string(w.rest))
+	}
+}
+
+// Execution is how a command in a container ended.
+type Execution struct {
+	Stdout, Stderr string
+	Status         int
+}
+
+// Spawn starts a command beside the container's own. It ends with the container at the latest.
+func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
+	process := c.runtime.machine.Start(path.Base(argv[0]), func(process *hardware.Process) {
+		process.Go(process.Name, func(proc *sim.Proc) {
+			shell := c.newShell(process, c.Find)
+			c.meterScript(process, shell.Budget)
+			process.Exit(c.run(proc, shell, argv, streams), "")
+		})
+	})
+	process.Contain(rootDir+c.ID, c.Mounts)
+	process.Scope().OnKill(c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) }))
+	return process
+}
+
+// Exec runs a command beside the container's own, as process p of its machine, and waits for it no longer than within.
+// ok is false if it had not ended then.
+func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, within time.Duration) (e Execution, ok bool) {
+	var out, errs bytes.Buffer
+	done := sim.NewFuture[int]()
+	process := c.Spawn(argv, program.Streams{Stdin: program.Text(stdin), Stdout: &out, Stderr: &errs})
+	process.Wait(p.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
+	status, err := done.Await(p, within)
+	if err != nil {
+		process.Signal(hardware.SIGKILL)
+	}
+	return Execution{out.String(), errs.String(), status}, err == nil
+}
+
+// Examine is Exec for a probe. A server that ksim does not have makes files that its probes look for: until one has
+// succeeded by itself, it is taken to do so while the server answers.
+func (c *Container) Examine(p *sim.Proc, argv []string, within time.Duration) (e Execution, ok bool) {
+	e, ok = c.Exec(p, argv, "", within)
+	switch command := strings.Join(argv, " "); {
+	case !ok || !c.unknownServer() || selfContained(argv):
+	case e.Status == 0:
+		c.proven = append(c.proven, command)
+	case !slices.Contains(c.proven, command) && c.AnswersLiveness(p.Now()):
+		e = Execution{}
+	}
+	return e, ok
+}
+
+// selfContained reports whether the result of a command cannot depend on a server: it names no file, and no program
+// that may ask one.
+func selfContained(argv []string) bool {
+	text := strings.Join(argv[1:], " ")
+	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
+	return Foreign(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(Network(), asks)
+}
+
+// unknownServer reports whether the container runs a server that ksim only knows to be one.
+func (c *Container) unknownServer() bool {
+	return c.Serves() && !c.Known()
+}
+
+// chroot runs a command, or a shell, with the files and programs of the machine. Leaves out: other roots.
+func (c *Container) chroot(call *program.Call) int {
+	tools := c.runtime.tools()
+	switch {
+	case len(call.Args) < 2:
+		return call.Failf(1, "chroot: missing operand")
+	case !call.Env.IsDir(call.Env.Path(call.Args[1])):
+		return call.Failf(1, "chroot: cannot change root directory to '%s': No such file or directory", call.Args[1])
+	case call.Env.Path(call.Args[1]) != "/" || tools.OfMachine == nil:
+		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
+	}
+	env, argv := program.NewEnvironment(tools.Host, c.runtime.machine), slices.Clone(call.Args[2:])
+	env.Dir, env.Depth, env.Budget = "/", call.Env.Depth, call.Env.Budget
+	if len(argv) == 0 {
+		argv = []string{"sh"}
+	}
+	if images.InBinDir(argv[0]) {
+		argv[0] = path.Base(argv[0])
+	}
+	if len(argv) == 1 && isShell(argv[0]) && call.Stdin.Terminal() {
+		call.Login = &program.Login{Env: env, Find: tools.OfMachine, Lasts: func() bool { return c.State == Running }}
+		return 0
+	}
+	return bash.New(env, tools.OfMachine).Execute(call.Proc, env, argv, call.Streams)
+}
+
+// ps lists the first process of the container, those of the containers that it sees, and itself. Leaves out: options,
+// the children of these processes.
+func (c *Container) ps(call *program.Call) int {
+	call.Printf("PID   USER     TIME  COMMAND\n")
+	pid := 1
+	show := func(of *Container, command string) {
+		user := strconv.FormatInt(of.User.UID, 10)
+		if user == "0" {
+			user = "root"
+		}
+		call.Printf("%5d %-9s 0:00 %s\n", pid, user, command)
+		pid += 6
+	}
+	for _, other := range slices.Backward(c.pod.containers) {
+		if other.State == Running && (other == c || c.SeesOthers) {
+			show(other, cmp.Or(program.Words(other.command()), program.Words(other.Argv), other.Program()))
+		}
+	}
+	show(c, program.Words(call.Args))
+	return 0
+}

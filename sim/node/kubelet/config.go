@@ -1,0 +1,328 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubelet/configfile"
+	"ksim/sim/node/kubelet/configfile/v1beta1"
+)
+
+// Models how the kubelet reads its flags and its configuration file (cmd/kubelet/app, pkg/kubelet/kubeletconfig/
+// configfiles, util/codec, v1.36). Leaves out: checks of what has no effect here, other than of its type.
+
+// Options is what the machine that a kubelet runs on is like, and where it finds its neighbours.
+type Options struct {
+	Runtime *containerd.Runtime
+	Release *api.Release
+	// Capacity is the machine's: cpu, memory, pods, ephemeral-storage. Missing ones have defaults.
+	Capacity corev1.ResourceList
+	// Allocatable is what pods can have of it. What is missing follows from the capacity.
+	Allocatable corev1.ResourceList
+	OS          corev1.OSName // of the machine; "": linux
+	// Client replaces the client of the kubeconfig, for tests.
+	Client func(p *hardware.Process) api.Client
+}
+
+// config is the kubelet's configuration: its flags and its file.
+type config struct {
+	kubeconfig         string
+	configFile         string
+	nodeName           string
+	nodeIP             string
+	staticPodPath      string
+	clientCAFile       string
+	runtimeEndpoint    string
+	imageEndpoint      string // "": that of the runtime
+	labels             map[string]string
+	taints             []corev1.Taint
+	registerNode       bool
+	statusUpdate       time.Duration
+	statusReport       time.Duration
+	leaseDuration      time.Duration
+	syncFrequency      time.Duration
+	fileCheck          time.Duration
+	maxPods            int64
+	shutdownGrace      time.Duration
+	shutdownCritical   time.Duration
+	crashLoopMax       time.Duration
+	api                requestLimit
+	events             requestLimit
+	registerTaintTexts []string
+	labelText          string
+	unknown            error // what the configuration file has that nobody knows
+	thresholds         error // what is wrong with those of eviction
+}
+
+// Defaults: pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
+func defaultConfig(release *api.Release) config {
+	return config{
+		runtimeEndpoint: "unix://" + runtimeSocket,
+		registerNode:    true,
+		statusUpdate:    10 * time.Second,
+		statusReport:    release.NodeStatusReportFrequency,
+		leaseDuration:   40 * time.Second,
+		syncFrequency:   time.Minute,
+		fileCheck:       20 * time.Second,
+		maxPods:         110,
+		crashLoopMax:    5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
+		api:             defaultLimit(release.Minor),
+		events:          defaultLimit(release.Minor),
+	}
+}
+
+// flags declares the kubelet's flags of a release (cmd/kubelet/app/options, v1.36).
+func (c *config) flags(minor int) *controlplane.Flags {
+	f := controlplane.NewFlags("kubelet")
+	f.StringVar(&c.kubeconfig, "kubeconfig", c.kubeconfig, "")
+	f.StringVar(&c.configFile, "config", c.configFile, "")
+	f.StringVar(&c.nodeName, "hostname-override", c.nodeName, "")
+	f.StringVar(&c.nodeIP, "node-ip", c.nodeIP, "")
+	f.StringVar(&c.staticPodPath, "pod-manifest-path", c.staticPodPath, "")
+	f.StringVar(&c.clientCAFile, "client-ca-file", c.clientCAFile, "")
+	f.StringVar(&c.runtimeEndpoint, "container-runtime-endpoint", c.runtimeEndpoint, "")
+	f.StringVar(&c.imageEndpoint, "image-service-endpoint", c.imageEndpoint, "")
+	f.StringVar(&c.labelText, "node-labels", c.labelText, "")
+	f.StringSliceVar(&c.registerTaintTexts, "register-with-taints", nil, "")
+	f.BoolVar(&c.registerNode, "register-node", c.registerNode, "")
+	f.DurationVar(&c.statusUpdate, "node-status-update-frequency", c.statusUpdate, "")
+	f.DurationVar(&c.syncFrequency, "sync-frequency", c.syncFrequency, "")
+	f.DurationVar(&c.fileCheck, "file-check-frequency", c.fileCheck, "")
+	f.Int64Var(&c.maxPods, "max-pods", c.maxPods, "")
+	f.Int32Var(&c.api.qps, "kube-api-qps", c.api.qps, "")
+	f.Int32Var(&c.api.burst, "kube-api-burst", c.api.burst, "")
+	f.Int32Var(&c.events.qps, "event-qps", c.events.qps, "")
+	f.Int32Var(&c.events.burst, "event-burst", c.events.burst, "")
+	f.Accept("address", "anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig",
+		"cert-dir", "cgroup-driver", "cgroup-root", "cgroups-per-qos", "cloud-provider", "cluster-dns",
+		"cluster-domain", "cpu-manager-policy", "enforce-node-allocatable",
+		"eviction-hard", "eviction-soft", "eviction-minimum-reclaim", "fail-swap-on", "feature-gates",
+		"hairpin-mode", "healthz-bind-address", "healthz-port", "http-check-frequency", "image-gc-high-threshold",
+		"image-gc-low-threshold", "kube-reserved",
+		"kubelet-cgroups", "log-file", "logging-format", "manifest-url", "minimum-image-ttl-duration", "port",
+		"read-only-port",
+		"reserved-cpus", "resolv-conf", "root-dir", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups",
+		"runtime-request-timeout", "seccomp-default", "serialize-image-pulls", "streaming-connection-idle-timeout",
+		"system-cgroups", "system-reserved", "tls-cert-file", "tls-private-key-file", "topology-manager-policy", "v",
+		"vmodule", "volume-plugin-dir")
+	if minor < 27 { // removed with dockershim's remains (cmd/kubelet/app/options/container_runtime.go)
+		f.Accept("container-runtime", "pod-infra-container-image", "network-plugin", "cni-bin-dir", "cni-conf-dir")
+	} else if minor < 36 {
+		f.Accept("pod-infra-container-image")
+	}
+	return f
+}
+
+// FlagSet returns the flags of the kubelet in a minor release, for whoever checks values before a run.
+func FlagSet(minor int) *controlplane.Flags {
+	c := config{}
+	return c.flags(minor)
+}
+
+// configMemo is the key of the configurations by what they were read from: the kubelets of a cluster are mostly
+// started alike, and a configuration is only read once it is there.
+type configMemo struct{}
+
+type readConfig struct {
+	minor      int    // of the release, which each machine has its own copy of
+	file, text string // the configuration file
+	config     config
+}
+
+// configOf is the configuration of a kubelet that is started with those arguments.
+func configOf(p *hardware.Process, argv []string, release *api.Release) (config, error) {
+	key := strings.Join(argv, "\x00")
+	known := p.Kernel().Memo(configMemo{}, func() any { return map[string]*readConfig{} }).(map[string]*readConfig)
+	if have := known[key]; have != nil && have.minor == release.Minor && have.current(p) {
+		return have.config.on(p), nil
+	}
+	c := defaultConfig(release)
+	if err := c.load(p, argv, release.Minor); err != nil {
+		return c, err
+	}
+	text, _ := p.Machine().Disk().ReadFile(c.configFile) // cannot fail: load has read it
+	known[key] = &readConfig{release.Minor, c.configFile, string(text), c}
+	return c.on(p), nil
+}
+
+// current reports whether the machine has the same configuration file.
+func (r *readConfig) current(p *hardware.Process) bool {
+	if r.file == "" {
+		return true
+	}
+	text, err := p.Machine().Disk().ReadFile(r.file)
+	return err == nil && string(text) == r.text
+}
+
+// on fills in what follows from the machine.
+func (c config) on(p *hardware.Process) config {
+	if c.nodeName == "" {
+		c.nodeName = p.Machine().Name
+	}
+	return c
+}
+
+// checkClientCA reads who signs for the kubelet's clients (InitializeTLS, cmd/kubelet/app/server.go, v1.36). The error
+// is what the kubelet prints before it exits 1.
+func (c *config) checkClientCA(p *hardware.Process) error {
+	if c.clientCAFile == "" {
+		return nil
+	}
+	text, err := p.Machine().Disk().ReadFile(c.clientCAFile)
+	if err != nil {
+		err = fmt.Errorf("open %s: %w", c.clientCAFile, err)
+	} else if _, err = hardware.ParseCertificate(text); err != nil { // client-go/util/cert: ParseCertsPEM
+		err = errors.New("data does not contain any valid RSA or ECDSA certificates")
+	}
+	if err != nil {
+		return fmt.Errorf("failed to construct kubelet dependencies: unable to load client CA file %s: %w",
+			c.clientCAFile, err)
+	}
+	return nil
+}
+
+// load parses flags and the configuration file; flags win. The error is what the kubelet prints before it exits 1.
+func (c *config) load(p *hardware.Process, argv []string, minor int) error {
+	if err := c.flags(minor).Parse(argv); err != nil {
+		return fmt.Errorf("failed to parse kubelet flag: %w", err)
+	}
+	if c.configFile != "" {
+		if err := c.readFile(p); err != nil {
+			return err
+		}
+		if err := c.flags(minor).Parse(argv); err != nil { // once more, over the file; a new set, since a list would grow
+			return err
+		}
+	}
+	if err := c.validate(); err != nil {
+		return err
+	}
+	if c.thresholds != nil {
+		return fmt.Errorf("failed to run Kubelet: %w", c.thresholds)
+	}
+	if minor < 14 { // without Leases every status is posted
+		c.statusReport = c.statusUpdate
+	}
+	c.labels = map[string]string{}
+	for _, pair := range strings.Split(c.labelText, ",") {
+		if key, value, _ := strings.Cut(pair, "="); key != "" {
+			c.labels[key] = value
+		}
+	}
+	for _, text := range c.registerTaintTexts {
+		taint, err := parseTaint(text)
+		if err != nil {
+			return err
+		}
+		c.taints = append(c.taints, taint)
+	}
+	return nil
+}
+
+// parseTaint reads key=value:Effect (pkg/util/taints).
+func parseTaint(text string) (corev1.Taint, error) {
+	pair, effect, ok := strings.Cut(text, ":")
+	if !ok {
+		return corev1.Taint{}, fmt.Errorf("invalid taint spec: %s", text)
+	}
+	key, value, _ := strings.Cut(pair, "=")
+	switch corev1.TaintEffect(effect) {
+	case corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute:
+		return corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)}, nil
+	}
+	return corev1.Taint{}, fmt.Errorf("invalid taint effect: %s", effect)
+}
+
+// Capacity returns the resources of a machine: those given, and the defaults for the others.
+func Capacity(given corev1.ResourceList) corev1.ResourceList {
+	return (&Options{Capacity: given}).capacity(0)
+}
+
+// capacity fills in what the options leave open. chosen: a small server.
+func (o *Options) capacity(maxPods int64) corev1.ResourceList {
+	list := corev1.ResourceList{
+		corev1.ResourceCPU:              resource.MustParse("4"),
+		corev1.ResourceMemory:           resource.MustParse("16Gi"),
+		corev1.ResourceEphemeralStorage: resource.MustParse("100Gi"),
+		corev1.ResourcePods:             *resource.NewQuantity(maxPods, resource.DecimalSI),
+		"hugepages-1Gi":                 resource.MustParse("0"),
+		"hugepages-2Mi":                 resource.MustParse("0"),
+	}
+	for name, quantity := range o.Capacity { // any order: fills a map
+		list[name] = quantity
+	}
+	return list
+}
+
+// readFile takes the configuration file in.
+func (c *config) readFile(p *hardware.Process) error {
+	file, err := c.decodeFile(p)
+	if err != nil {
+		return fmt.Errorf("failed to load kubelet config file, path: %s, error: failed to load Kubelet config file %s, "+
+			"error %w", c.configFile, c.configFile, err)
+	}
+	c.staticPodPath, c.clientCAFile = file.StaticPodPath, file.Authentication.X509.ClientCAFile
+	c.taints = file.RegisterWithTaints
+	if file.ContainerRuntimeEndpoint != "" {
+		c.runtimeEndpoint = file.ContainerRuntimeEndpoint
+	}
+	c.imageEndpoint = file.ImageServiceEndpoint
+	if file.MaxPods != 0 {
+		c.maxPods = int64(file.MaxPods)
+	}
+	if file.RegisterNode != nil {
+		c.registerNode = *file.RegisterNode
+	}
+	c.api.read(file.KubeAPIQPS, file.KubeAPIBurst)
+	c.events.read(file.EventRecordQPS, file.EventBurst)
+	if file.NodeLeaseDurationSeconds > 0 {
+		c.leaseDuration = time.Duration(file.NodeLeaseDurationSeconds) * time.Second
+	}
+	if longest := file.CrashLoopBackOff.MaxContainerRestartPeriod; longest != nil {
+		override(&c.crashLoopMax, *longest)
+	}
+	if override(&c.statusUpdate, file.NodeStatusUpdateFrequency) {
+		c.statusReport = c.statusUpdate // a file that says how often to update, and not how often to report, means both
+	}
+	override(&c.statusReport, file.NodeStatusReportFrequency)
+	override(&c.syncFrequency, file.SyncFrequency)
+	override(&c.fileCheck, file.FileCheckFrequency)
+	override(&c.shutdownGrace, file.ShutdownGracePeriod)
+	override(&c.shutdownCritical, file.ShutdownGracePeriodCriticalPods)
+	c.thresholds = configfile.CheckThresholds(file)
+	return nil
+}
+
+// override sets what is not left at its default, 0.
+func override(to *time.Duration, from metav1.Duration) bool {
+	if from.Duration > 0 {
+		*to = from.Duration
+	}
+	return from.Duration > 0
+}
+
+// decodeFile reads the file (fsLoader.Load).
+func (c *config) decodeFile(p *hardware.Process) (*v1beta1.KubeletConfiguration, error) {
+	text, err := p.Machine().Disk().ReadFile(c.configFile)
+	if err != nil {
+		return nil, fmt.Errorf("failed to read kubelet config file %q, error: open %s: %w", c.configFile, c.configFile, err)
+	}
+	if len(text) == 0 {
+		return nil, fmt.Errorf("kubelet config file %q was empty", c.configFile)
+	}
+	file := &v1beta1.KubeletConfiguration{}
+	if c.unknown, err = configfile.Decode(text, file); err != nil {
+		return nil, fmt.Errorf("failed to decode: %w", err)
+	}
+	return file, nil
+}

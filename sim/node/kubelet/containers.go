@@ -1,0 +1,370 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	imageref "github.com/distribution/reference"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim"
+	"ksim/sim/node/containerd"
+)
+
+// Models kuberuntime's SyncPod, startContainer, killContainer and the image manager (pkg/kubelet/kuberuntime, images,
+// v1.36). Leaves out: parallel pulls' limits, pull secrets, log files.
+
+// syncContainers does what computeActions found; done counts what it did. The error of a back-off carries its end.
+func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
+	status containerd.PodStatus) (done int, err error) {
+	a := kl.computeActions(pod, &status)
+	a.exited = exitedRuns(&status)
+	if a.create && a.changed {
+		kl.record(pod, corev1.EventTypeNormal, "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.",
+			sim.Event{Level: sim.Detail})
+	}
+	if a.killPod {
+		if len(status.Sandboxes) > 0 {
+			if err := kl.killPod(p, pod, status, nil); err != nil {
+				return done, err
+			}
+			done++
+		}
+	}
+	for i := 0; i < len(a.kill) && !a.killPod; i++ { // one after the other
+		if err := kl.killContainer(p, pod, &a.kill[i], nil, nil); err != nil {
+			return done, err
+		}
+		done++
+	}
+	sandbox, err := kl.sandboxFor(p, pod, &a, status.Sandboxes)
+	if err != nil || sandbox == nil {
+		return done, err
+	}
+	if a.create {
+		done++
+	}
+	started, err := kl.startAll(p, w, pod, sandbox, &a)
+	return done + started, err
+}
+
+// exitedRuns are the newest dead runs by container, as they are before anything is killed: a container that the kubelet
+// itself ends is held back by the end of the run before it.
+func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
+	var runs map[string]*containerd.Container
+	for _, c := range status.Containers {
+		if c.State == containerd.Exited && runs[c.Name] == nil {
+			if runs == nil {
+				runs = map[string]*containerd.Container{}
+			}
+			runs[c.Name] = c
+		}
+	}
+	return runs
+}
+
+// sandboxFor makes the sandbox that containers start in, or takes the one that is there; nil when there is none to be.
+func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
+	before []*containerd.Sandbox) (*containerd.Sandbox, error) {
+	if !a.create {
+		if len(before) > 0 && before[0].Ready {
+			return before[0], nil
+		}
+		return nil, nil
+	}
+	sandbox, err := kl.createSandbox(p, pod, a.attempt)
+	if err != nil {
+		kl.record(pod, corev1.EventTypeWarning, "FailedCreatePodSandBox", "Failed to create pod sandbox: "+err.Error(),
+			sim.Event{Level: sim.Detail})
+		return nil, fmt.Errorf("failed to %q for %q with CreatePodSandboxError: %w", "CreatePodSandbox", pod.Name, err)
+	}
+	kl.status.readyToStart(pod)
+	kl.dropOldSandboxes(p, before)
+	return sandbox, nil
+}
+
+// startAll starts what is to be started; it returns how many began. Only an init container that does not start holds up
+// those after it.
+func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox *containerd.Sandbox,
+	a *podActions) (done int, failed error) {
+	begin := func(spec *corev1.Container) bool {
+		err := kl.startContainer(p, w, &start{pod, spec, sandbox, a.exited[spec.Name]})
+		if err != nil {
+			failed = firstExpiry(failed, err)
+			return false
+		}
+		done++
+		return true
+	}
+	for i := 0; i < len(a.debug) && !a.killPod; i++ {
+		begin(a.debug[i])
+	}
+	for _, spec := range a.init {
+		if !begin(spec) && !isSidecar(spec) {
+			return done, failed
+		}
+	}
+	for _, spec := range a.start {
+		begin(spec)
+	}
+	return done, failed
+}
+
+// start is one container to start.
+type start struct {
+	pod     *corev1.Pod
+	spec    *corev1.Container
+	sandbox *containerd.Sandbox
+	exited  *containerd.Container // its last dead run, nil if there is none
+}
+
+// firstExpiry keeps the error whose back-off ends first (kubecontainer.MinBackoffExpiration).
+func firstExpiry(a, b error) error {
+	if a == nil {
+		return b
+	}
+	var x, y *backoffError
+	if errors.As(b, &y) && (!errors.As(a, &x) || y.until < x.until) {
+		return b
+	}
+	return a
+}
+
+func (kl *Kubelet) createSandbox(p *sim.Proc, pod *corev1.Pod, attempt int) (*containerd.Sandbox, error) {
+	return kl.runtime.RunPodSandbox(p, containerd.Sandbox{PodUID: pod.UID, Namespace: pod.Namespace, Name: pod.Name,
+		Attempt: attempt, HostNetwork: pod.Spec.HostNetwork, GracePeriod: pod.Spec.TerminationGracePeriodSeconds})
+}
+
+// dropOldSandboxes keeps the dead sandbox that came before, whose containers tell their last state, and removes older
+// ones.
+func (kl *Kubelet) dropOldSandboxes(p *sim.Proc, before []*containerd.Sandbox) {
+	if len(before) < 2 {
+		return
+	}
+	for _, s := range append([]*containerd.Sandbox(nil), before[1:]...) {
+		_ = kl.runtime.RemovePodSandbox(p, s.ID) // the next round tries again
+	}
+}
+
+// startContainer starts one container unless its back-off or its image is in the way; what is in the way becomes the
+// reason of its waiting state.
+func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *start) error {
+	code, err := kl.tryStart(p, w, o)
+	if err == nil {
+		delete(w.reasons, o.spec.Name)
+		return nil
+	}
+	if w.reasons == nil {
+		w.reasons = map[string]reason{}
+	}
+	w.reasons[o.spec.Name] = reason{code, err.Error()}
+	return err
+}
+
+// cannotStart tells that a container could not be made or started.
+func (kl *Kubelet) cannotStart(in of, err error) {
+	kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: storyFor(in.pod),
+		Message: "container " + in.container + " cannot start: " + err.Error()})
+}
+
+func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *start) (code string, err error) {
+	pod, spec := o.pod, o.spec
+	status, err := kl.runtime.Status(w.uid)
+	if err != nil {
+		return "RunContainerError", err
+	}
+	last := latest(&status, spec.Name)
+	in := of{pod, spec.Name}
+	if err := kl.crashBackoff(pod, spec, o.exited); err != nil {
+		return "CrashLoopBackOff", err
+	}
+	behaviour, err := kl.runtime.Behaviour(pod, spec)
+	if err != nil {
+		return "CreateContainerConfigError", err
+	}
+	if code, err := kl.ensureImage(p, pod, spec, behaviour); err != nil {
+		return code, err
+	}
+	if err := kl.environment(p, pod, spec); err != nil {
+		kl.cannotStart(in, err)
+		return "CreateContainerConfigError", err
+	}
+	attempt := 0
+	if last != nil {
+		attempt = last.Attempt + 1
+	}
+	c, err := kl.runtime.CreateContainer(p, kl.configOf(o, attempt, behaviour))
+	if err != nil {
+		kl.cannotStart(in, err)
+		return "CreateContainerError", err
+	}
+	kl.recordIn(in, corev1.EventTypeNormal, "Created", kl.lifeMessage("created", spec.Name), sim.Event{Level: sim.Detail})
+	if err := kl.runtime.StartContainer(p, c); err != nil {
+		kl.cannotStart(in, err)
+		kl.dropOldRuns(p, w.uid, spec.Name)
+		return "RunContainerError", err
+	}
+	kl.tellStarted(pod, spec, c)
+	kl.dropOldRuns(p, w.uid, spec.Name)
+	return "PostStartHookError", kl.postStart(p, pod, spec, c)
+}
+
+// configOf says what container to create (generateContainerConfig).
+func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviour) containerd.Config {
+	pod, spec, sandbox := o.pod, o.spec, o.sandbox
+	worker := kl.workers.get(pod.UID) // a container keeps its worker, not a version of its pod that is soon out of date
+	variables := worker.environ(o)
+	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
+		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
+		Dir: spec.WorkingDir, Variables: variables, Behaviour: behaviour,
+		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
+		Ends: containerd.Awaited(pod, spec.Name), Account: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
+		Hash: kl.containerHash(spec), Mounts: kl.mountsOf(pod, spec), Limits: spec.Resources.Limits,
+		MessageFile:    spec.TerminationMessagePath,
+		MessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
+		User:           userOf(pod, spec), SeesOthers: seesOthers(pod, spec.Name),
+		Furnish: func(hostPath func(string) string) { kl.furnish(worker.pod, sandbox, hostPath) }}
+	for i := range spec.Ports {
+		switch port := &spec.Ports[i]; port.Protocol {
+		case corev1.ProtocolTCP, "":
+			config.Ports = append(config.Ports, int(port.ContainerPort))
+		case corev1.ProtocolUDP:
+			config.UDPPorts = append(config.UDPPorts, int(port.ContainerPort))
+		}
+	}
+	for _, probe := range [...]*corev1.Probe{spec.LivenessProbe, spec.ReadinessProbe, spec.StartupProbe} {
+		if port := probePort(probe, spec); port != 0 {
+			config.Probed = append(config.Probed, port)
+		}
+	}
+	return config
+}
+
+// tellStarted records the start; what a reader wants told of it is a restart.
+func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
+	trace := sim.Event{Level: sim.Detail, Related: kl.draft.words("node/", kl.config.nodeName)}
+	trace.Message = kl.draft.words("container ", spec.Name, " started")
+	if c.Attempt > 0 {
+		trace.Level = storyFor(pod)
+		trace.Message = fmt.Sprintf("container %s started again, restart %d", spec.Name, c.Attempt)
+	}
+	kl.recordIn(of{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.lifeMessage("started", spec.Name), trace)
+}
+
+// lifeMessage words a start as the release does.
+func (kl *Kubelet) lifeMessage(what, name string) string {
+	switch minor := kl.options.Release.Minor; {
+	case minor >= 35:
+		return kl.draft.words("Container ", what)
+	case minor >= 32 && what == "created":
+		return kl.draft.words("Created container: ", name)
+	case what == "created":
+		return kl.draft.words("Created container ", name)
+	}
+	return kl.draft.words("Started container ", name)
+}
+
+// dropOldRuns removes all dead runs of a container but the last (pod_container_deletor.go, containersToKeep 1).
+func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
+	status, err := kl.runtime.Status(uid)
+	if err != nil {
+		return
+	}
+	dead := 0
+	for _, c := range append([]*containerd.Container(nil), status.Containers...) {
+		if c.Name != name || c.State != containerd.Exited {
+			continue
+		}
+		if dead++; dead > 1 {
+			_ = kl.runtime.RemoveContainer(p, c) // the next start tries again
+		}
+	}
+}
+
+// crashBackoff holds a container back that ended a short while ago (doBackOff).
+func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *containerd.Container) error {
+	if last == nil || last.State != containerd.Exited {
+		return nil
+	}
+	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now() // a new image ends the back-off
+	if kl.crashes.left(key, last.Finished, now) > 0 {
+		wait := kl.crashes.wait(key)
+		kl.recordIn(of{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
+			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)),
+			sim.Event{Level: sim.Detail, Message: fmt.Sprintf("waits %s since the exit before it starts container %s again",
+				wait, spec.Name)})
+		return &backoffError{until: last.Finished.Add(wait),
+			message: fmt.Sprintf("back-off %s restarting failed container=%s pod=%s",
+				wait, spec.Name, formatPod(pod))}
+	}
+	kl.crashes.next(key, last.Finished, now)
+	return nil
+}
+
+// checkImageName returns an error if no image can have that name (pkg/util/parsers).
+func (kl *Kubelet) checkImageName(image string) error {
+	if image != "" && image == kl.validImage {
+		return nil
+	}
+	_, err := imageref.ParseNormalizedNamed(image)
+	if err == nil {
+		kl.validImage = image
+	}
+	return err
+}
+
+// ensureImage pulls the image where the policy wants it (pkg/kubelet/images/image_manager.go EnsureImageExists).
+func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container,
+	b containerd.Behaviour) (string, error) {
+	in := of{pod, spec.Name}
+	if err := kl.checkImageName(spec.Image); err != nil {
+		err = fmt.Errorf("Failed to apply default image tag %q: couldn't parse image name %[1]q: %w", spec.Image, err)
+		kl.recordIn(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: storyFor(pod)})
+		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.Detail})
+		return "InvalidImageName", err
+	}
+	present := kl.runtime.HasImage(spec.Image, b)
+	if present && spec.ImagePullPolicy != corev1.PullAlways {
+		access := ""
+		if kl.options.Release.Minor >= 35 { // KubeletEnsureSecretPulledImages
+			access = " and can be accessed by the pod"
+		}
+		message := kl.draft.words("Container image ", strconv.Quote(spec.Image), " already present on machine", access)
+		kl.recordIn(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.Detail})
+		return "", nil
+	}
+	if spec.ImagePullPolicy == corev1.PullNever {
+		message := fmt.Sprintf("Container image %q is not present with pull policy of Never", spec.Image)
+		kl.recordIn(in, corev1.EventTypeWarning, "ErrImageNeverPull", message, sim.Event{Level: sim.Detail})
+		return "ErrImageNeverPull", errors.New(message)
+	}
+	key := spec.Image + "/" + string(pod.UID)
+	entry := kl.pulls.entries[key]
+	if entry != nil && kl.kernel.Now().Sub(entry.updated) < entry.wait {
+		message := fmt.Sprintf("Back-off pulling image %q", spec.Image)
+		kl.recordIn(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.Detail})
+		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.Detail})
+		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ErrPull(spec.Image))
+	}
+	quoted := strconv.Quote(spec.Image)
+	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", kl.draft.words("Pulling image ", quoted),
+		sim.Event{Level: sim.Detail})
+	took, err := kl.runtime.PullImage(p, spec.Image, b)
+	if err != nil {
+		kl.pulls.next(key, kl.kernel.Now(), kl.kernel.Now())
+		trace := sim.Event{Level: storyFor(pod)}
+		if p.Canceled() { // nobody wants the pod any more
+			trace.Level = sim.Detail
+		}
+		kl.recordIn(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)
+		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.Detail})
+		return "ErrImagePull", err
+	}
+	span := took.Round(time.Millisecond).String()
+	kl.recordIn(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
+		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.Detail})
+	return "", nil
+}

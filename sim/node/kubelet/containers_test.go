@@ -1,0 +1,191 @@
+package kubelet
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim"
+	"ksim/sim/node/containerd"
+)
+
+// step is a container of a pod under test.
+func step(name, command, behaviour string, policy corev1.ContainerRestartPolicy) func(*corev1.Pod) corev1.Container {
+	return func(pod *corev1.Pod) corev1.Container {
+		c := corev1.Container{Name: name, Image: "registry.local/app:1", ImagePullPolicy: corev1.PullIfNotPresent}
+		if command != "" {
+			c.Command = []string{"sh", "-c", command}
+		}
+		if policy != "" {
+			c.RestartPolicy = &policy
+		}
+		if behaviour != "" {
+			if pod.Annotations == nil {
+				pod.Annotations = map[string]string{}
+			}
+			pod.Annotations[containerd.AnnotationPrefix+name] = behaviour
+		}
+		return c
+	}
+}
+
+func withInit(pod *corev1.Pod, steps ...func(*corev1.Pod) corev1.Container) *corev1.Pod {
+	for _, s := range steps {
+		pod.Spec.InitContainers = append(pod.Spec.InitContainers, s(pod))
+	}
+	return pod
+}
+
+// happened returns when containers of a pod started and ended, by name, in seconds since t.
+func (b *bench) happened(pod string, since sim.Time) (starts, ends map[string][]float64) {
+	starts, ends = map[string][]float64{}, map[string][]float64{}
+	for _, c := range b.runtime.All() {
+		if c.Pod != pod {
+			continue
+		}
+		starts[c.Name] = append([]float64{c.Started.Sub(since).Seconds()}, starts[c.Name]...)
+		if c.State == containerd.Exited {
+			ends[c.Name] = append([]float64{c.Finished.Sub(since).Seconds()}, ends[c.Name]...)
+		}
+	}
+	return starts, ends
+}
+
+const always = corev1.ContainerRestartPolicyAlways
+
+func TestInitContainersAndSidecarsStartInOrder(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	pod := withInit(testPod("order", "", ""), step("first", "sleep 2", "", ""), step("log", "", "ready=5s", always),
+		step("second", "sleep 3", "", ""))
+	pod.Spec.InitContainers[1].StartupProbe = httpProbe(1, 30)
+	at := b.kernel.Now()
+	b.put(pod)
+	b.run(6 * time.Second)
+	assert.Equal(t, corev1.PodPending, b.pod("order").Status.Phase)
+	b.run(14 * time.Second)
+	starts, _ := b.happened("order", at)
+	assert.InDelta(t, starts["first"][0]+2.5, starts["log"][0], 0.6)
+	assert.InDelta(t, starts["log"][0]+6, starts["second"][0], 1.1, "after the sidecar's startup probe")
+	assert.InDelta(t, starts["second"][0]+3.5, starts["c"][0], 0.6)
+	assert.Contains(t, b.life("order", at)[len(b.life("order", at))-1], "Running")
+}
+
+// The pod is deleted: the sidecars end after the containers, the last first, each told by its turn.
+func TestSidecarsEndLast(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	b.put(withInit(testPod("end", "", "stops=5s"), step("one", "", "stops=1s", always),
+		step("two", "", "stops=1s", always)))
+	b.run(10 * time.Second)
+	at := b.kernel.Now()
+	b.server.delete(b.pod("end"), nil, nil)
+	b.run(7500 * time.Millisecond)
+	_, ends := b.runsOf("pod/default/end", at)
+	require.Len(t, ends, 3)
+	for i, want := range []float64{5, 6, 7} {
+		assert.InDelta(t, want, ends[i], 0.1)
+	}
+}
+
+// A pod whose containers are done takes its sidecars with it, and has Succeeded when they have ended.
+func TestSidecarsDoNotKeepAPodAlive(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	pod := withInit(testPod("job", "sleep 10", ""), step("log", "", "stops=4s", always))
+	pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+	at := b.kernel.Now()
+	b.put(pod)
+	b.run(13 * time.Second)
+	assert.Equal(t, corev1.PodRunning, b.pod("job").Status.Phase)
+	b.run(7 * time.Second)
+	assert.Equal(t, corev1.PodSucceeded, b.pod("job").Status.Phase, b.life("job", at))
+}
+
+func TestSidecarThatFailsItsLivenessProbeRestartsAlone(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	pod := withInit(testPod("live", "", ""), step("log", "", "healthy=20s", always))
+	pod.Spec.InitContainers[0].LivenessProbe = httpProbe(5, 2)
+	b.put(pod)
+	b.run(40 * time.Second)
+	s := b.pod("live").Status
+	assert.Equal(t, int32(1), s.InitContainerStatuses[0].RestartCount)
+	assert.Zero(t, s.ContainerStatuses[0].RestartCount)
+	assert.Equal(t, corev1.PodRunning, s.Phase)
+}
+
+// An init container that fails is tried again with the pace of a crash loop, or fails the pod.
+func TestFailedInitContainers(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	b.put(withInit(testPod("again", "", ""), step("init", "exit 1", "", "")))
+	never := withInit(testPod("never", "", ""), step("init", "exit 1", "", ""))
+	never.Spec.RestartPolicy = corev1.RestartPolicyNever
+	b.put(never)
+	b.run(8 * time.Second)
+	s := b.pod("again").Status
+	assert.Equal(t, corev1.PodPending, s.Phase)
+	assert.Equal(t, int32(1), s.InitContainerStatuses[0].RestartCount)
+	assert.Equal(t, "PodInitializing", s.ContainerStatuses[0].State.Waiting.Reason)
+	assert.Equal(t, corev1.PodFailed, b.pod("never").Status.Phase)
+}
+
+// From v1.35 on containers have policies of their own, and rules for exit codes.
+func TestContainersRestartByTheirOwnRules(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	never := corev1.ContainerRestartPolicyNever
+	for name, code := range map[string]string{"retry": "42", "stay": "1"} {
+		pod := testPod(name, "sleep 1; exit "+code, "")
+		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+		c := &pod.Spec.Containers[0]
+		c.RestartPolicy = &never
+		c.RestartPolicyRules = []corev1.ContainerRestartRule{{Action: corev1.ContainerRestartRuleActionRestart,
+			ExitCodes: &corev1.ContainerRestartRuleOnExitCodes{Operator: corev1.ContainerRestartRuleOnExitCodesOpIn,
+				Values: []int32{42}}}}
+		b.put(pod)
+	}
+	b.run(10 * time.Second)
+	assert.Equal(t, corev1.PodRunning, b.pod("retry").Status.Phase)
+	assert.Positive(t, b.pod("retry").Status.ContainerStatuses[0].RestartCount)
+	assert.Equal(t, corev1.PodFailed, b.pod("stay").Status.Phase)
+}
+
+func TestPodFailsAtItsActiveDeadline(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	pod, deadline := testPod("late", "", "stops=3s"), int64(20)
+	pod.Spec.ActiveDeadlineSeconds = &deadline
+	at := b.kernel.Now()
+	b.put(pod)
+	b.run(22 * time.Second)
+	_, ends := b.happened("late", at)
+	assert.Empty(t, ends)
+	assert.Equal(t, corev1.PodRunning, b.pod("late").Status.Phase, "its containers still end")
+	b.run(5 * time.Second)
+	_, ends = b.happened("late", at)
+	assert.InDelta(t, 23.5, ends["c"][0], 1)
+	assert.Equal(t, corev1.PodFailed, b.pod("late").Status.Phase, b.life("late", at))
+	assert.Equal(t, "DeadlineExceeded", b.pod("late").Status.Reason)
+}
+
+// A container whose postStart hook fails is killed, and its status says why it waits.
+func TestFailedPostStartHookKillsTheContainer(t *testing.T) {
+	b := newBench(t, 1)
+	b.run(5 * time.Second)
+	pod := testPod("hook", "", "")
+	pod.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{
+		Exec: &corev1.ExecAction{Command: []string{"sh", "-c", "exit 3"}}}}
+	at := b.kernel.Now()
+	b.put(pod)
+	b.run(8 * time.Second)
+	_, ends := b.runsOf("pod/default/hook", at)
+	assert.Len(t, ends, 2, "the second start comes at once, the third after 10 s")
+	waits := b.pod("hook").Status.ContainerStatuses[0].State.Waiting
+	require.NotNil(t, waits, b.life("hook", at))
+	assert.Contains(t, []string{"PostStartHookError", "CrashLoopBackOff"}, waits.Reason)
+}

@@ -1,0 +1,37 @@
+package kubelet
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/node/containerd"
+)
+
+// Models ephemeral containers (pkg/kubelet/kuberuntime/kuberuntime_manager.go computePodActions, kubelet_pods.go
+// convertStatusToAPIStatus, v1.36): each is started once, also while the pod is initialized, and decides nothing about
+// the pod. Leaves out: that it sees the processes of its target alone, and the target's files in /proc.
+
+// ephemeral returns the i-th ephemeral container of a pod.
+func ephemeral(pod *corev1.Pod, i int) *corev1.Container {
+	return (*corev1.Container)(&pod.Spec.EphemeralContainers[i].EphemeralContainerCommon)
+}
+
+// newEphemeral returns the ephemeral containers that have never run.
+func newEphemeral(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1.Container) {
+	for i := range pod.Spec.EphemeralContainers {
+		spec := ephemeral(pod, i)
+		old := statusOf(pod.Status.EphemeralContainerStatuses, spec.Name)
+		if latest(status, spec.Name) == nil && (old == nil || old.ContainerID == "") {
+			list = append(list, spec)
+		}
+	}
+	return list
+}
+
+// ephemeral returns the statuses of the pod's ephemeral containers.
+func (c *statusMaker) ephemeral() []corev1.ContainerStatus {
+	var specs []corev1.Container
+	for i := range c.pod.Spec.EphemeralContainers {
+		specs = append(specs, *ephemeral(c.pod, i))
+	}
+	return c.containers(nil, specs, c.old.EphemeralContainerStatuses, false)
+}

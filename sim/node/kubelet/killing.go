@@ -1,0 +1,248 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim"
+	"ksim/sim/node/containerd"
+)
+
+// Models kuberuntime's killPodWithSyncResult and killContainer, and lifecycle hooks (pkg/kubelet/kuberuntime,
+// lifecycle, v1.36): hooks inside the grace period, never less than 2 s for the runtime, sidecars last. Leaves out:
+// hooks over HTTP.
+
+// killPod stops all containers of a pod, then its sandboxes. pod is nil for one that only the runtime knows.
+func (kl *Kubelet) killPod(p *sim.Proc, pod *corev1.Pod, status containerd.PodStatus, override *int64) error {
+	var kills []containerKill
+	for _, c := range status.Containers {
+		if c.State == containerd.Running {
+			kills = append(kills, containerKill{container: c, spec: containerSpec(pod, c.Name)})
+		}
+	}
+	if err := kl.killContainers(p, pod, kills, override); err != nil {
+		return err
+	}
+	for _, s := range status.Sandboxes {
+		if s.Ready {
+			if err := kl.runtime.StopPodSandbox(p, s.ID); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func containerSpec(pod *corev1.Pod, name string) *corev1.Container {
+	if pod == nil {
+		return nil
+	}
+	for i := range pod.Spec.Containers {
+		if pod.Spec.Containers[i].Name == name {
+			return &pod.Spec.Containers[i]
+		}
+	}
+	for i := range pod.Spec.InitContainers {
+		if pod.Spec.InitContainers[i].Name == name {
+			return &pod.Spec.InitContainers[i]
+		}
+	}
+	return nil
+}
+
+// killContainers stops containers side by side and waits until all have ended. Sidecars end after the containers that
+// they serve, the last of them first, if the grace period lasts that long (kuberuntime_termination_order.go).
+func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containerKill, override *int64) error {
+	switch len(kills) {
+	case 0:
+		return nil
+	case 1:
+		return kl.killContainer(p, pod, &kills[0], override, nil)
+	}
+	main, sidecars := 0, sidecarsOf(pod, kills)
+	for i := range kills {
+		if !slices.Contains(sidecars, &kills[i]) {
+			main++
+		}
+	}
+	turn := &killTurn{left: len(kills), main: main, sidecars: sidecars}
+	killers := make([]*sim.Proc, len(kills))
+	for i := range kills {
+		killers[i] = kl.scope.Go("kill container", func(p *sim.Proc) {
+			err := kl.killContainer(p, pod, &kills[i], override, turn)
+			turn.ended(&kills[i], err)
+		})
+	}
+	for turn.left > 0 {
+		turn.wait(p, sim.Forever)
+		if p.Canceled() {
+			for _, killer := range killers {
+				killer.Cancel()
+			}
+			return containerd.ErrCanceled
+		}
+	}
+	return turn.failed
+}
+
+// sidecarsOf returns the sidecars among the containers to kill, the last of the spec first.
+func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) {
+	if pod == nil {
+		return nil
+	}
+	for i := len(pod.Spec.InitContainers) - 1; i >= 0; i-- {
+		for j := range kills {
+			if isSidecar(&pod.Spec.InitContainers[i]) && kills[j].spec == &pod.Spec.InitContainers[i] {
+				list = append(list, &kills[j])
+			}
+		}
+	}
+	return list
+}
+
+// killTurn is the order in which the containers of a pod end (terminationOrdering).
+type killTurn struct {
+	left     int
+	main     int              // containers that have not ended
+	sidecars []*containerKill // that have not, in order
+	waiting  []*sim.Future[struct{}]
+	failed   error
+}
+
+func (t *killTurn) ended(kill *containerKill, err error) {
+	if err != nil && t.failed == nil {
+		t.failed = err
+	}
+	t.left--
+	if i := slices.Index(t.sidecars, kill); i >= 0 {
+		t.sidecars = slices.Delete(slices.Clone(t.sidecars), i, i+1)
+	} else {
+		t.main--
+	}
+	waiting := t.waiting
+	t.waiting = nil
+	for _, f := range waiting {
+		f.Resolve(struct{}{}, nil)
+	}
+}
+
+// wait waits until another container has ended.
+func (t *killTurn) wait(p *sim.Proc, within time.Duration) {
+	f := sim.NewFuture[struct{}]()
+	t.waiting = append(t.waiting, f)
+	_, _ = f.Await(p, within) // whoever waits looks again
+}
+
+// of waits for the turn of a container, at most that long; it returns how long it waited, in whole seconds.
+func (t *killTurn) of(p *sim.Proc, kill *containerKill, within time.Duration) time.Duration {
+	began := p.Now()
+	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.main > 0 || t.sidecars[0] != kill) {
+		left := within - p.Now().Sub(began)
+		if left <= 0 {
+			break
+		}
+		t.wait(p, left)
+	}
+	return p.Now().Sub(began).Truncate(time.Second)
+}
+
+// killContainer stops one container, after its hook and when its turn has come; nil: it need not wait for others.
+func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKill, override *int64,
+	turn *killTurn) error {
+	grace := int64(minimumGracePeriod)
+	if pod != nil {
+		grace = kl.gracePeriod(pod, kill)
+		message := kill.message
+		if message == "" {
+			message = "Stopping container " + kill.container.Name
+		}
+		trace := sim.Event{Level: sim.Detail}
+		if kill.message != "" {
+			trace.Level = sim.Story
+		}
+		kl.kernel.Because(kl.recordIn(of{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
+	}
+	if override != nil {
+		grace = *override
+	}
+	left := time.Duration(grace) * time.Second
+	if kill.spec != nil && kill.spec.Lifecycle != nil && kill.spec.Lifecycle.PreStop != nil && left > 0 {
+		left -= kl.preStop(p, pod, kill, left)
+	}
+	if turn != nil && left > 0 {
+		left -= turn.of(p, kill, left)
+	}
+	left = max(left.Truncate(time.Second), minimumGracePeriod*time.Second)
+	return kl.runtime.StopContainer(p, kill.container, left)
+}
+
+func (kl *Kubelet) gracePeriod(pod *corev1.Pod, kill *containerKill) int64 {
+	switch {
+	case pod.DeletionGracePeriodSeconds != nil:
+		return *pod.DeletionGracePeriodSeconds
+	case kill.grace != nil:
+		return *kill.grace
+	case pod.Spec.TerminationGracePeriodSeconds != nil:
+		return *pod.Spec.TerminationGracePeriodSeconds
+	}
+	return minimumGracePeriod
+}
+
+// preStop runs the hook, at most as long as the grace period; it returns the whole seconds that it took.
+func (kl *Kubelet) preStop(p *sim.Proc, pod *corev1.Pod, kill *containerKill, grace time.Duration) time.Duration {
+	began := p.Now()
+	if status, output := runHook(p, kill.spec.Lifecycle.PreStop, kill.container, grace); status != 0 {
+		kl.hookFailed(pod, "PreStop", kill.spec.Lifecycle.PreStop, status, output)
+	}
+	return p.Now().Sub(began).Truncate(time.Second)
+}
+
+// hookFailed tells of a failed hook; the details are in the container's status alone, from v1.26 on.
+func (kl *Kubelet) hookFailed(pod *corev1.Pod, which string, hook *corev1.LifecycleHandler, status int, output string) {
+	message := which + "Hook failed"
+	if kl.options.Release.Minor < 26 {
+		message = hookError(pod, hook, status, output)
+	}
+	kl.record(pod, corev1.EventTypeWarning, "Failed"+which+"Hook", message, sim.Event{Level: sim.Detail})
+}
+
+func hookError(pod *corev1.Pod, hook *corev1.LifecycleHandler, status int, output string) string {
+	return fmt.Sprintf("Exec lifecycle hook (%v) for Container in Pod %q failed - error: command '%s' exited with %d: , "+
+		"message: %q", hook.Exec.Command, formatPod(pod), strings.Join(hook.Exec.Command, " "), status, output)
+}
+
+// postStart runs the hook after a start; the container is killed when it fails. Nobody ends a hook that hangs but the
+// container.
+func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) error {
+	if spec.Lifecycle == nil || spec.Lifecycle.PostStart == nil {
+		return nil
+	}
+	status, output := runHook(p, spec.Lifecycle.PostStart, c, sim.Forever)
+	if status == 0 {
+		return nil
+	}
+	kl.hookFailed(pod, "PostStart", spec.Lifecycle.PostStart, status, output)
+	kill := containerKill{container: c, spec: spec, message: "FailedPostStartHook"}
+	if err := kl.killContainer(p, pod, &kill, nil, nil); err != nil {
+		return err
+	}
+	return errors.New(hookError(pod, spec.Lifecycle.PostStart, status, output))
+}
+
+// runHook runs a hook, no longer than within: its command, or its sleep. What is neither takes no time and succeeds.
+func runHook(p *sim.Proc, hook *corev1.LifecycleHandler, c *containerd.Container, within time.Duration) (status int,
+	output string) {
+	switch {
+	case hook.Sleep != nil:
+		p.Sleep(min(time.Duration(hook.Sleep.Seconds)*time.Second, within))
+	case hook.Exec != nil:
+		e, _ := c.Exec(p, hook.Exec.Command, "", within) // one that takes too long is not waited for, and no failure
+		return e.Status, e.Stdout + e.Stderr
+	}
+	return 0, ""
+}

@@ -1,0 +1,444 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+)
+
+// Models the kubelet's node status (pkg/kubelet/kubelet_node_status.go, v1.36): registration, reconciliation of an
+// existing Node, the status computed every 10 s, compared with the cached Node, posted when it changed or has not been
+// for 5 minutes. Leaves out: volumes in use, cloud providers.
+
+const (
+	nodeStatusJitter      = 40 // per mille: wait.JitterUntil(syncNodeStatus, ..., 0.04)
+	nodeStatusUpdateRetry = 5  // pkg/kubelet/kubelet.go
+	// nodeStatusTakes is what putting a status together takes. chosen: it matters only where there is no pause
+	// (--node-status-update-frequency=0s).
+	nodeStatusTakes      = 10 * time.Millisecond
+	registerBackoffInit  = 100 // ms (registerWithAPIServer)
+	registerBackoffMax   = 7 * time.Second
+	fastStatusPoll       = 100 * time.Millisecond // fastStatusUpdateOnce
+	nodeReadyGracePeriod = 120 * time.Second      // pkg/kubelet/kubelet.go
+)
+
+var errRetries = errors.New("update node status exceeds retry count")
+
+// nodeStatus posts the Node's status.
+type nodeStatus struct {
+	kl         *Kubelet
+	random     *sim.Stream
+	registered bool
+	seen       *corev1.Node // as the watch has it
+	known      bool         // it was there once
+	checked    *corev1.Node // the cached Node that was last found to need no change
+	checkedFor string       // and the runtime's state then
+	lastReport sim.Time
+	delay      time.Duration // of the next report of an unchanged status
+	reported   bool
+	posting    bool
+	looping    bool // the update under way is syncNodeStatus's, which waits after it
+	late       bool // syncNodeStatus was due meanwhile
+	rebooted   bool
+	cordoned   bool                   // as last told of
+	storage    string                 // what its volume plugins lack
+	full       bool                   // as last told of the disk
+	ready      corev1.ConditionStatus // as last written
+	backoff    time.Duration
+
+	// What does not change while the kubelet runs. They are compared with, and copied to where they are sent.
+	info                  corev1.NodeSystemInfo
+	addresses             [2]corev1.NodeAddress
+	capacity, allocatable corev1.ResourceList
+}
+
+func (n *nodeStatus) init(kl *Kubelet) {
+	n.kl, n.random = kl, kl.kernel.Rand("kubelet/node/"+kl.machine.Name)
+	n.info = corev1.NodeSystemInfo{
+		MachineID: machineID(kl.machine), BootID: kl.machine.BootID(),
+		KernelVersion: hardware.KernelVersion, OSImage: osImage(kl.machine),
+		ContainerRuntimeVersion: "containerd://" + containerd.Version,
+		KubeletVersion:          kl.options.Release.Version(), OperatingSystem: "linux", Architecture: "amd64",
+	}
+	id := n.info.MachineID
+	n.info.SystemUUID = id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
+	if kl.options.Release.Minor < 33 { // removed in v1.33 (pkg/kubelet/nodestatus/setters.go)
+		n.info.KubeProxyVersion = n.info.KubeletVersion
+	}
+	n.addresses = [2]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: kl.hostIP()},
+		{Type: corev1.NodeHostName, Address: kl.config.nodeName}}
+	n.capacity = kl.options.capacity(kl.config.maxPods)
+	n.allocatable = allocatable(n.capacity)
+	for name, quantity := range kl.options.Allocatable { // any order: fills a map
+		n.allocatable[name] = quantity
+	}
+}
+
+// machineID reads /etc/machine-id (cadvisor machine/info.go). One that is missing or damaged is filled with zeros, as
+// SystemUUID needs 32 digits.
+func machineID(m *hardware.Machine) string {
+	text, _ := m.Disk().ReadFile("/etc/machine-id") // none is empty
+	return fmt.Sprintf("%-32.32s", strings.TrimSpace(string(text)))
+}
+
+// osImage is PRETTY_NAME of the machine's os-release (cadvisor machine/operatingsystem_unix.go).
+func osImage(m *hardware.Machine) string {
+	text, err := m.Disk().ReadFile("/etc/os-release")
+	if err != nil {
+		text, err = m.Disk().ReadFile("/usr/lib/os-release")
+	}
+	if err != nil {
+		return "Unknown"
+	}
+	for line := range strings.Lines(string(text)) {
+		if name, ok := strings.CutPrefix(strings.TrimSpace(line), "PRETTY_NAME="); ok {
+			return strings.Trim(name, `"`)
+		}
+	}
+	return "Linux"
+}
+
+// allocatable is what pods may have: the default eviction thresholds are kept back, 100 MiB of memory and a tenth of
+// the disk (pkg/kubelet/apis/config/v1beta1/defaults_linux.go, pkg/kubelet/cm/node_container_manager_linux.go).
+func allocatable(capacity corev1.ResourceList) corev1.ResourceList {
+	list := capacity.DeepCopy()
+	memory := capacity[corev1.ResourceMemory]
+	memory.Sub(*resource.NewQuantity(100<<20, resource.BinarySI))
+	if memory.Sign() > 0 {
+		list[corev1.ResourceMemory] = memory
+	}
+	disk := capacity[corev1.ResourceEphemeralStorage]
+	list[corev1.ResourceEphemeralStorage] = *resource.NewQuantity(disk.Value()/10*9, resource.DecimalSI)
+	return list
+}
+
+func (n *nodeStatus) start() {
+	if n.kl.config.registerNode {
+		n.backoff = registerBackoffInit * time.Millisecond
+		n.kl.scope.After(n.backoff, "register node", n.register) // it waits before the first time as well
+		return
+	}
+	n.registered = true
+	n.Run()
+}
+
+// cached returns the Node as the kubelet's watch has it, nil if it has none.
+func (n *nodeStatus) cached() *corev1.Node { return n.seen }
+
+// watch has the informer tell of the Node.
+func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
+	nodes.Handle(controlplane.Handler[*corev1.Node]{
+		OnAdd: func(node *corev1.Node) {
+			n.seen = node
+			if !n.known && n.kl.options.Release.Minor >= 33 {
+				n.known = true
+				due := nextTick(n.kl.loop, n.kl.kernel.Now(), fastStatusPoll)
+				n.kl.scope.At(due, "static pods", func() { n.kl.scope.Go("static pods", n.kl.mirrorAll) })
+			}
+		},
+		OnUpdate: func(_, node *corev1.Node) { n.seen = node },
+		OnDelete: func(*corev1.Node, bool) { n.seen = nil },
+	})
+}
+
+// register creates the Node, or reconciles the one that is there, until it works (registerWithAPIServer).
+func (n *nodeStatus) register() {
+	node := n.initialNode()
+	n.kl.client.Start(&api.Request{Verb: api.Create, Resource: api.Nodes, Name: node.Name, Object: node},
+		func(answer *api.Response, err error) {
+			switch {
+			case err == nil:
+				n.kl.scope.Emit(sim.Event{Level: sim.Story, Reason: "RegisteredNode", Object: "node/" + n.kl.config.nodeName,
+					Message: "the kubelet registered its node"})
+				n.withoutCSINode()
+				n.registeredNow()
+			case api.IsAlreadyExists(err):
+				n.reconcileExisting()
+			default:
+				n.registerLater(err)
+			}
+		})
+}
+
+// noCSINode is what holds a new node up: its CSINode can be made only once the Node is there.
+const noCSINode = "CSINode is not yet initialized"
+
+// withoutCSINode: it is tried again with a back-off of its own, which took 0.26 s (truth/kubelet 07).
+// chosen: the spread.
+func (n *nodeStatus) withoutCSINode() {
+	n.storage = noCSINode
+	takes := n.random.Between(100*time.Millisecond, 300*time.Millisecond)
+	n.kl.scope.After(takes, "CSINode", func() { n.storage = "" })
+}
+
+func (n *nodeStatus) registerLater(err error) {
+	n.kl.logError("Unable to register node with API server", err, "node", n.kl.config.nodeName)
+	n.backoff = min(2*n.backoff, registerBackoffMax)
+	n.kl.scope.After(n.backoff, "register node", n.register)
+}
+
+// reconcileExisting updates labels and capacity of a Node of that name (tryRegisterWithAPIServer).
+func (n *nodeStatus) reconcileExisting() {
+	n.kl.client.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName},
+		func(answer *api.Response, err error) {
+			if err != nil {
+				n.registerLater(err)
+				return
+			}
+			existing := answer.Object.(*corev1.Node)
+			node := existing.DeepCopy()
+			changed := false
+			wanted := n.initialNode()
+			for key, value := range wanted.Labels { // any order: sets keys of a map
+				if have, ok := node.Labels[key]; !ok || have != value {
+					if node.Labels == nil {
+						node.Labels = map[string]string{}
+					}
+					node.Labels[key], changed = value, true
+				}
+			}
+			if !changed {
+				n.registeredNow()
+				return
+			}
+			n.kl.client.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Name: node.Name, Object: node},
+				func(_ *api.Response, err error) {
+					if err != nil {
+						n.registerLater(err)
+						return
+					}
+					n.registeredNow()
+				})
+		})
+}
+
+// registeredNow goes on with the status: at once for what is known, and again when the runtime has been asked.
+func (n *nodeStatus) registeredNow() {
+	n.registered = true
+	n.Run()
+	n.fast()
+}
+
+// fast posts the status as soon as the node is ready, instead of 10 s later (fastStatusUpdateOnce).
+func (n *nodeStatus) fast() {
+	if n.ready == corev1.ConditionTrue || n.kl.kernel.Now().Sub(n.kl.loop) > nodeReadyGracePeriod {
+		return
+	}
+	if node := n.cached(); node != nil && conditionOf(node, corev1.NodeReady) == corev1.ConditionTrue {
+		return
+	}
+	if n.problem() == "" && !n.posting {
+		n.update()
+	}
+	n.kl.scope.After(fastStatusPoll, "fast node status", n.fast)
+}
+
+// Run is syncNodeStatus, 10 s after it was done last.
+func (n *nodeStatus) Run() {
+	if n.posting {
+		n.late = true
+		return
+	}
+	n.looping = true
+	n.update()
+}
+
+// done ends an update.
+func (n *nodeStatus) done() {
+	n.posting = false
+	if n.looping {
+		n.looping = false
+		pause := max(n.kl.config.statusUpdate, nodeStatusTakes)
+		n.kl.scope.AfterRun(n.random.Jitter(pause, nodeStatusJitter), "node status", n)
+	}
+	if n.late {
+		n.late = false
+		n.Run()
+	}
+}
+
+// update brings the Node's status up to date. A runtime that hangs holds it up (nodestatus.VersionInfo).
+func (n *nodeStatus) update() {
+	n.posting = true
+	if up, _ := n.kl.runtime.Up(); up {
+		n.tellRuntimeVersion(containerd.Version)
+		n.try()
+		return
+	}
+	n.kl.scope.Go("node status", func(p *sim.Proc) {
+		if n.kl.runtime.Version(p) != nil {
+			n.tellRuntimeVersion("Unknown")
+		}
+		n.try()
+	})
+}
+
+func (n *nodeStatus) tellRuntimeVersion(version string) {
+	if text := "containerd://" + version; n.info.ContainerRuntimeVersion != text {
+		n.info.ContainerRuntimeVersion, n.checked = text, nil
+	}
+}
+
+// try compares with the cached Node first; later tries read the API.
+func (n *nodeStatus) try() {
+	if node := n.cached(); node != nil {
+		n.tryUpdate(node, 0)
+		return
+	}
+	n.retry(1)
+}
+
+func (n *nodeStatus) failed(try int, err error) {
+	n.kl.logError("Error updating node status, will retry", err)
+	n.kl.heartbeatFailed(try)
+	n.retry(try + 1)
+}
+
+func (n *nodeStatus) retry(try int) {
+	if try >= nodeStatusUpdateRetry {
+		n.kl.logError("Unable to update node status", errRetries)
+		n.done()
+		return
+	}
+	n.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+		Within: heartbeatTimeout},
+		func(answer *api.Response, err error) {
+			if err != nil {
+				n.failed(try, fmt.Errorf("error getting node %q: %w", n.kl.config.nodeName, err))
+				return
+			}
+			n.tryUpdate(answer.Object.(*corev1.Node), try)
+		})
+}
+
+func (n *nodeStatus) tryUpdate(current *corev1.Node, try int) {
+	if full := n.kl.eviction.diskPressure(); full != n.full {
+		n.full, n.checked = full, nil
+		n.kl.kernel.Because(n.kl.eviction.cause)
+	}
+	due := !n.reported || n.kl.kernel.Now().Sub(n.lastReport) >= n.kl.config.statusReport+n.delay
+	problem := n.problem()
+	if current == n.checked && problem == n.checkedFor && !due {
+		n.done()
+		return
+	}
+	status, changed := n.compute(current, problem)
+	if !changed && !due {
+		n.checked, n.checkedFor = current, problem
+		n.done()
+		return
+	}
+	node := *current
+	node.Status = *status
+	n.kl.heartbeat.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+		Object: &node, Within: heartbeatTimeout}, func(answer *api.Response, err error) {
+		n.written(&write{current, status, try, changed}, answer, err)
+	})
+}
+
+// write is a status that was to be written over a Node as it was known.
+type write struct {
+	over    *corev1.Node
+	status  *corev1.NodeStatus
+	try     int
+	changed bool
+}
+
+// written goes on after a write. The real one is a patch of what differs from the Node as the kubelet knew it: where
+// somebody else has written since, that is read, and the same difference written over it.
+func (n *nodeStatus) written(w *write, answer *api.Response, err error) {
+	switch {
+	case err == nil:
+		n.posted(answer.Object.(*corev1.Node), w.changed)
+	case api.IsConflict(err):
+		n.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+			Within: heartbeatTimeout}, func(answer *api.Response, err error) {
+			if err != nil {
+				n.failed(w.try, err)
+				return
+			}
+			node := *answer.Object.(*corev1.Node)
+			node.Status = *patched(&node.Status, &w.over.Status, w.status)
+			n.kl.heartbeat.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+				Object: &node, Within: heartbeatTimeout}, func(answer *api.Response, err error) { n.written(w, answer, err) })
+		})
+	default:
+		n.failed(w.try, fmt.Errorf("failed to patch status for node %q: %w", n.kl.config.nodeName, err))
+	}
+}
+
+// patched is what becomes of a status when the difference between two others is applied to it: a condition that the
+// kubelet found as it was only gets another heartbeat, whatever others have made of it.
+func patched(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
+	status := new(corev1.NodeStatus)
+	*status = *want
+	status.Conditions = slices.Clone(want.Conditions)
+	for i := range status.Conditions {
+		c := &status.Conditions[i]
+		old, have := nodeCondition(was, c.Type), nodeCondition(now, c.Type)
+		if old == nil || have == nil || old.Status != c.Status || old.Reason != c.Reason || old.Message != c.Message {
+			continue
+		}
+		heartbeat := c.LastHeartbeatTime
+		*c = *have
+		c.LastHeartbeatTime = heartbeat
+	}
+	return status
+}
+
+func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
+	first := !n.reported
+	n.reported, n.lastReport, n.delay = true, n.kl.kernel.Now(), 0
+	if changed || first {
+		// -50 % to +50 % of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
+		n.delay = n.random.Between(-n.kl.config.statusReport/2, n.kl.config.statusReport/2)
+	}
+	ready := conditionOf(node, corev1.NodeReady)
+	if ready == corev1.ConditionTrue && n.ready != ready {
+		n.kl.scope.Emit(sim.Event{Level: sim.Detail, Reason: "KubeletReady", Object: "node/" + node.Name,
+			Message: "kubelet is posting ready status"})
+	}
+	n.ready = ready
+	n.done()
+}
+
+// initialNode is what the kubelet registers (initialNode).
+func (n *nodeStatus) initialNode() *corev1.Node {
+	name := n.kl.config.nodeName
+	labels := map[string]string{
+		corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64",
+		"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": "amd64",
+	}
+	if zone := n.kl.machine.Zone; zone != "" {
+		labels[corev1.LabelTopologyZone] = zone
+	}
+	for key, value := range n.kl.config.labels { // any order: fills a map
+		labels[key] = value
+	}
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels,
+		Annotations: map[string]string{"volumes.kubernetes.io/controller-managed-attach-detach": "true",
+			// It is the TTL controller that adds this, and raises it in clusters of more than 100 nodes (pkg/controller/ttl);
+			// nothing here goes by it.
+			corev1.ObjectTTLAnnotationKey: "0"}},
+		// The range is the machine's own; where controllers hand out ranges, it is they who write it down.
+		Spec: corev1.NodeSpec{PodCIDR: n.kl.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kl.config.taints...)}}
+	if n.kl.options.Release.Minor >= 16 {
+		node.Spec.PodCIDRs = []string{node.Spec.PodCIDR}
+	}
+	// The first status is made before the kubelet has made its CSINode.
+	status, _ := n.compute(node, noCSINode)
+	node.Status = *status
+	return node
+}

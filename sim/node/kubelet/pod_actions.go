@@ -1,0 +1,298 @@
+package kubelet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/node/containerd"
+)
+
+// Models kuberuntime's computePodActions and computeInitContainerActions (pkg/kubelet/kuberuntime/{kuberuntime_manager,
+// kuberuntime_container}.go, v1.36): what has to be done to a pod's sandbox and containers. Leaves out:
+// resize, restarts of all containers by the rule of one.
+
+// podActions is what a sync has to do.
+type podActions struct {
+	killPod bool // the sandbox and all that runs in it
+	create  bool // a new sandbox
+	changed bool // there was a sandbox before
+	attempt int
+	init    []*corev1.Container // init containers and sidecars to start, in order
+	debug   []*corev1.Container // ephemeral containers to start
+	start   []*corev1.Container // containers to start, in order
+	kill    []containerKill
+	exited  map[string]*containerd.Container // the newest dead run of each, before anything was killed
+}
+
+// containerKill is a running container that must end, and why.
+type containerKill struct {
+	container *containerd.Container
+	spec      *corev1.Container
+	message   string
+	grace     *int64 // of the probe that failed
+}
+
+// latest returns the newest run of a container, nil if there was none.
+func latest(status *containerd.PodStatus, name string) *containerd.Container {
+	for _, c := range status.Containers {
+		if c.Name == name {
+			return c
+		}
+	}
+	return nil
+}
+
+// isSidecar reports whether an init container is one that runs beside the others (IsRestartableInitContainer).
+func isSidecar(c *corev1.Container) bool {
+	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+}
+
+// restarts reports whether a container that ended with a status runs again: by its own rules, its own policy, the
+// pod's (podutil.ContainerShouldRestart).
+func restarts(pod *corev1.Pod, spec *corev1.Container, status int) bool {
+	policy := pod.Spec.RestartPolicy
+	if spec.RestartPolicy != nil {
+		if ruledToRestart(spec, int32(status)) {
+			return true
+		}
+		policy = corev1.RestartPolicy(*spec.RestartPolicy)
+	}
+	return policy != corev1.RestartPolicyNever && (policy != corev1.RestartPolicyOnFailure || status != 0)
+}
+
+// ruledToRestart looks for the first rule that fits (FindMatchingContainerRestartRule).
+func ruledToRestart(spec *corev1.Container, status int32) bool {
+	for i := range spec.RestartPolicyRules {
+		rule := &spec.RestartPolicyRules[i]
+		if rule.ExitCodes == nil {
+			continue
+		}
+		in := slices.Contains(rule.ExitCodes.Values, status)
+		if in == (rule.ExitCodes.Operator == corev1.ContainerRestartRuleOnExitCodesOpIn) {
+			return rule.Action == corev1.ContainerRestartRuleActionRestart
+		}
+	}
+	return false
+}
+
+// restartsWhenKilled reports whether a container that its probe has condemned runs again.
+func restartsWhenKilled(pod *corev1.Pod, spec *corev1.Container) bool {
+	if spec.RestartPolicy != nil {
+		return *spec.RestartPolicy != corev1.ContainerRestartPolicyNever
+	}
+	return pod.Spec.RestartPolicy != corev1.RestartPolicyNever
+}
+
+// restartable reports whether any container of a pod may ever run again.
+func restartable(pod *corev1.Pod) bool {
+	if pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
+		return true
+	}
+	for i := range pod.Spec.Containers {
+		if spec := &pod.Spec.Containers[i]; len(spec.RestartPolicyRules) > 0 || restartsWhenKilled(pod, spec) {
+			return true
+		}
+	}
+	return false
+}
+
+// shouldRestart reports whether a container that is not running should (ShouldContainerBeRestarted).
+func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
+	switch {
+	case pod.DeletionTimestamp != nil:
+		return false
+	case c == nil || c.State == containerd.Created:
+		return true
+	}
+	return c.State != containerd.Running && restarts(pod, spec, c.ExitCode)
+}
+
+// containerHash changes when a running container must be replaced (pkg/kubelet/container/helpers.go HashContainer:
+// name and image).
+func (kl *Kubelet) containerHash(c *corev1.Container) string {
+	return kl.draft.words(c.Name, "\x00", c.Image)
+}
+
+// sameHash reports whether a run has the hash of a container.
+func sameHash(run *containerd.Container, c *corev1.Container) bool {
+	return len(run.Hash) == len(c.Name)+1+len(c.Image) && strings.HasPrefix(run.Hash, c.Name) &&
+		run.Hash[len(c.Name)] == 0 && strings.HasSuffix(run.Hash, c.Image)
+}
+
+func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus) podActions {
+	var a podActions
+	if len(status.Sandboxes) == 0 || !status.Sandboxes[0].Ready {
+		a.create, a.killPod = true, true
+		a.changed = len(status.Sandboxes) > 0
+		if a.changed {
+			a.attempt = status.Sandboxes[0].Attempt + 1
+		}
+		kl.actionsForNewSandbox(pod, status, &a)
+		return a
+	}
+	a.debug = newEphemeral(pod, status)
+	if !kl.initActions(pod, status, &a) {
+		return a
+	}
+	kept := 0
+	for i := range pod.Spec.Containers {
+		spec := &pod.Spec.Containers[i]
+		c := latest(status, spec.Name)
+		if c == nil || c.State != containerd.Running {
+			switch {
+			case c != nil && kl.kernel.Broken("container restart"):
+				kept++
+			case shouldRestart(pod, spec, c):
+				a.start = append(a.start, spec)
+			}
+			continue
+		}
+		kill, must := kl.reasonToKill(spec, c)
+		if !must {
+			kept++
+			continue
+		}
+		a.kill = append(a.kill, kill)
+		if restartsWhenKilled(pod, spec) || !sameHash(c, spec) {
+			kill.message += ", will be restarted"
+			a.kill[len(a.kill)-1] = kill
+			a.start = append(a.start, spec)
+		}
+	}
+	if kept == 0 && len(a.start) == 0 {
+		a.killPod, a.init = true, nil // sidecars do not keep a pod alive
+	}
+	return a
+}
+
+// actionsForNewSandbox decides what begins in a new sandbox: nothing when all has run and nothing should again.
+func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) {
+	if !restartable(pod) && a.attempt != 0 && len(status.Containers) != 0 {
+		a.create = false
+		return
+	}
+	for i := range pod.Spec.Containers {
+		spec := &pod.Spec.Containers[i]
+		c := latest(status, spec.Name)
+		if c != nil && c.State == containerd.Exited && c.ExitCode == 0 && runsOnce(pod, spec) {
+			continue
+		}
+		a.start = append(a.start, spec)
+	}
+	if len(a.start) == 0 {
+		a.create = false
+		return
+	}
+	if len(pod.Spec.InitContainers) > 0 {
+		a.start, a.init = nil, []*corev1.Container{&pod.Spec.InitContainers[0]}
+	}
+}
+
+// runsOnce reports whether a container that has succeeded is done, whatever happens to its sandbox.
+func runsOnce(pod *corev1.Pod, spec *corev1.Container) bool {
+	if spec.RestartPolicy != nil {
+		return *spec.RestartPolicy == corev1.ContainerRestartPolicyOnFailure
+	}
+	return pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
+}
+
+// initActions deals with init containers; true when the containers may run. It looks from the last to the first, for
+// what ended long ago may have been removed; runs in an earlier sandbox do not count.
+func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) bool {
+	specs := pod.Spec.InitContainers
+	if len(specs) == 0 {
+		return true
+	}
+	initialized := anyActive(pod, status)
+	later := initialized // one that comes after has begun
+	for i := len(specs) - 1; i >= 0; i-- {
+		spec := &specs[i]
+		c := latest(status, spec.Name)
+		if c == nil || c.SandboxID != status.Sandboxes[0].ID {
+			if later && isSidecar(spec) {
+				a.init = append(a.init, spec)
+			}
+			continue
+		}
+		if later && !isSidecar(spec) {
+			continue
+		}
+		ready, failed := kl.initAction(pod, spec, c, a)
+		switch {
+		case failed:
+			a.killPod, a.init = true, nil
+			return false
+		case ready && i == len(specs)-1:
+			initialized = true
+		case ready && !later:
+			a.init = append(a.init, &specs[i+1])
+		}
+		later = true
+	}
+	if !later {
+		a.init = append(a.init, &specs[0])
+	}
+	slices.Reverse(a.init)
+	return initialized
+}
+
+// anyActive reports whether one of the pod's containers was created or runs: then it was initialized.
+func anyActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
+	for i := range pod.Spec.Containers {
+		if c := latest(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.Exited {
+			return true
+		}
+	}
+	return false
+}
+
+// initAction decides about the last run of one init container. ready: what comes after it may begin. failed: it has
+// failed for good.
+func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container,
+	a *podActions) (ready, failed bool) {
+	sidecar := isSidecar(spec)
+	switch {
+	case c.State == containerd.Created, c.State == containerd.Exited && sidecar:
+		a.init = append(a.init, spec)
+		return false, false
+	case c.State == containerd.Running && !sidecar:
+		return false, false
+	case c.State == containerd.Exited:
+		if c.ExitCode != 0 && shouldRestart(pod, spec, c) {
+			a.init = append(a.init, spec)
+		}
+		return c.ExitCode == 0, c.ExitCode != 0 && !shouldRestart(pod, spec, c)
+	}
+	ready = kl.probes.started(pod, spec, c)
+	kill, must := kl.reasonToKill(spec, c)
+	if must {
+		kill.message = "Init c" + kill.message[1:]
+		a.kill, a.init = append(a.kill, kill), append(a.init, spec)
+	}
+	return ready, false
+}
+
+// reasonToKill returns why a running container must end, if it must.
+func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container) (kill containerKill, must bool) {
+	kill = containerKill{container: c, spec: spec}
+	switch {
+	case !sameHash(c, spec):
+		kill.message = fmt.Sprintf("Container %s definition changed", spec.Name)
+	case kl.probes.failed(c.StatusID, liveness):
+		kill.message = fmt.Sprintf("Container %s failed liveness probe", spec.Name)
+		if spec.LivenessProbe != nil {
+			kill.grace = spec.LivenessProbe.TerminationGracePeriodSeconds
+		}
+	case kl.probes.failed(c.StatusID, startup):
+		kill.message = fmt.Sprintf("Container %s failed startup probe", spec.Name)
+		if spec.StartupProbe != nil {
+			kill.grace = spec.StartupProbe.TerminationGracePeriodSeconds
+		}
+	default:
+		return kill, false
+	}
+	return kill, true
+}

@@ -1,0 +1,283 @@
+package kubelet
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/api/metrics"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+)
+
+// Models the kubelet's own server (pkg/kubelet/server/server.go, v1.36): its health, the logs of containers,
+// commands in them, and forwarded ports. ksim's own kubectl asks for a log that it follows part by part; real clients
+// get streams (streams.go). Leaves out: authorization, stats, pods.
+
+// Statuses of HTTP answers.
+const (
+	statusOK             = 200
+	statusBadRequest     = 400
+	statusNotFound       = 404
+	statusInternalError  = 500
+	statusNotImplemented = 501
+)
+
+// serve opens the server's port. Its errors are no reason to end: another kubelet has it, and ends soon.
+func (kl *Kubelet) serve() {
+	_, _ = kl.process.Serve(kubeletPort, func(call *hardware.Call) {
+		r, ok := call.Request.(*api.Request)
+		if !ok {
+			call.Reply(&api.Response{Status: statusBadRequest})
+			return
+		}
+		path, query, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "?")
+		parts := strings.Split(path, "/")
+		options, err := url.ParseQuery(query)
+		switch {
+		case err != nil:
+			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
+		case r.Path == metrics.KubeletPath:
+			call.Reply(kl.runtime.Readings(kl.node.capacity))
+		case parts[0] == "healthz":
+			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
+		case r.Streams && len(parts) == 4:
+			kl.openStream(call, parts[0], parts[1:], options)
+		case parts[0] == "containerLogs" && len(parts) == 4:
+			kl.logs(call, parts[1:], options)
+		case parts[0] == "attach" && len(parts) == 4:
+			kl.attach(call, parts[1:], options)
+		case parts[0] == "exec" && len(parts) == 4:
+			kl.exec(call, parts[1:], options["command"], options.Get("stdin"))
+		case parts[0] == "portForward" && len(parts) == 4:
+			kl.portForward(call, parts[1:], options)
+		default:
+			call.Reply(&api.Response{Status: statusNotFound, Body: "404 page not found"})
+		}
+	})
+}
+
+// serveHealth opens the port that kubeadm asks for the kubelet's health: --healthz-port's default, at localhost alone.
+func (kl *Kubelet) serveHealth() {
+	const healthPort = 10248
+	_, _ = kl.process.Serve(healthPort, func(call *hardware.Call) { // nor is this error a reason to end
+		answer := &api.Response{Status: statusOK, Body: "ok"}
+		if r, ok := call.Request.(hardware.HTTPGet); !ok || !strings.HasPrefix(r.HTTPPath(), "/healthz") {
+			answer = &api.Response{Status: statusNotFound, Body: "404 page not found\n"}
+		}
+		call.Reply(answer)
+	})
+}
+
+// logs answers with the log of a container: namespace, pod, name.
+func (kl *Kubelet) logs(call *hardware.Call, of []string, options url.Values) {
+	run, err := kl.findRun(of, options.Get("previous") == "true")
+	if err != nil {
+		call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
+		return
+	}
+	if options.Get("follow") != "true" {
+		call.Reply(&api.Response{Status: statusOK, Body: logText(run, options, kl.machine.Clock().Now())})
+		return
+	}
+	kl.process.Go("log", func(p *sim.Proc) { kl.follow(p, call, run, options) })
+}
+
+// follow answers with what a log has since the part before, as soon as there is something.
+func (kl *Kubelet) follow(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
+	const within = 30 * time.Second // an answer without a text: there are connections that end where nothing comes
+	part := containerd.LogPart{Run: run.ID, Ended: true}
+	if before := options.Get("run"); before == "" || before == run.ID { // else that one is gone, and another in its place
+		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
+			run.Await(p, seen, within)
+		}
+		part.Text, part.Seen = logText(run, options, kl.machine.Clock().Now()), len(run.Logged())
+		part.Ended = run.State != containerd.Running
+	}
+	text, _ := json.Marshal(part) // it has only texts and numbers
+	call.Reply(&api.Response{Status: statusOK, Body: string(text)})
+}
+
+// findRun finds the newest run of a container, or the one before it (validateContainerLogStatus).
+func (kl *Kubelet) findRun(of []string, previous bool) (*containerd.Container, error) {
+	var runs []*containerd.Container // newest first
+	for _, c := range kl.runtime.All() {
+		if c.Namespace == of[0] && c.Pod == of[1] && c.Name == of[2] {
+			runs = append(runs, c)
+		}
+	}
+	switch {
+	case previous && len(runs) < 2:
+		return nil, fmt.Errorf("previous terminated container %q in pod %q not found", of[2], of[1])
+	case previous:
+		return runs[1], nil
+	case len(runs) == 0:
+		return nil, fmt.Errorf("container %q in pod %q is waiting to start: %s", of[2], of[1], kl.waitingFor(of))
+	}
+	return runs[0], nil
+}
+
+// waitingFor is why a container has not begun.
+func (kl *Kubelet) waitingFor(of []string) string {
+	for _, pod := range kl.pods.List() {
+		if pod.Namespace != of[0] || pod.Name != of[1] {
+			continue
+		}
+		for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses,
+			pod.Status.EphemeralContainerStatuses) {
+			switch {
+			case s.Name != of[2] || s.State.Waiting == nil:
+			case s.State.Waiting.Reason == "ErrImagePull" || s.State.Waiting.Reason == "ImagePullBackOff":
+				return "trying and failing to pull image"
+			default:
+				return s.State.Waiting.Reason
+			}
+		}
+	}
+	return "ContainerCreating"
+}
+
+// logText is what of a log is asked for (pkg/kubelet/kuberuntime/logs).
+func logText(run *containerd.Container, options url.Values, now time.Time) string {
+	lines := run.Logged()
+	if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
+		lines = lines[min(seen, len(lines)):]
+	}
+	if seconds, err := strconv.Atoi(options.Get("sinceSeconds")); err == nil {
+		for len(lines) > 0 && now.Sub(lines[0].At) > time.Duration(seconds)*time.Second {
+			lines = lines[1:]
+		}
+	}
+	if since, err := time.Parse(time.RFC3339, options.Get("sinceTime")); err == nil {
+		for len(lines) > 0 && lines[0].At.Before(since) {
+			lines = lines[1:]
+		}
+	}
+	if tail, err := strconv.Atoi(options.Get("tailLines")); err == nil && tail >= 0 {
+		lines = lines[max(len(lines)-tail, 0):]
+	}
+	var b strings.Builder
+	for _, line := range lines {
+		if options.Get("timestamps") == "true" {
+			b.WriteString(line.At.UTC().Format(time.RFC3339Nano) + " ")
+		}
+		if b.WriteString(line.Text); !line.Partial {
+			b.WriteByte('\n')
+		}
+	}
+	text := b.String()
+	if limit, err := strconv.Atoi(options.Get("limitBytes")); err == nil && limit < len(text) {
+		text = text[:limit]
+	}
+	return text
+}
+
+// findRunning returns the container for exec or attach, or answers that it does not run.
+func (kl *Kubelet) findRunning(call *hardware.Call, action string, of []string) *containerd.Container {
+	run, err := kl.findRun(of, false)
+	if err == nil && run.State == containerd.Running {
+		return run
+	}
+	why := fmt.Sprintf("container not found (%q)", of[2])
+	if action == "attach" {
+		why = fmt.Sprintf("container %s not found in pod %s_%s", of[2], of[1], of[0])
+	}
+	call.Reply(&api.Response{Status: statusInternalError, Body: "unable to upgrade connection: " + why})
+	return nil
+}
+
+// attach gives a container what there is to read.
+func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) {
+	run := kl.findRunning(call, "attach", of)
+	if run == nil {
+		return
+	}
+	if options.Has("interrupt") {
+		run.Interrupt()
+	}
+	run.Feed(options.Get("stdin"))
+	call.Reply(&api.Response{Status: statusOK})
+}
+
+// cannotExec begins the error for a command that runc cannot start.
+const cannotExec = "Internal error occurred: error executing command in container: failed to exec in container: " +
+	"failed to start exec: OCI runtime exec failed: exec failed: unable to start container process: "
+
+// exec runs a command in a container, and answers when it has ended.
+func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string) {
+	run := kl.findRunning(call, "exec", of)
+	if run == nil {
+		return
+	}
+	if err := run.NotFound(command[0]); err != nil {
+		call.Reply(&api.Response{Status: statusInternalError, Body: cannotExec + err.Error()})
+		return
+	}
+	kl.process.Go("exec", func(p *sim.Proc) {
+		e, _ := run.Exec(p, command, stdin, sim.Forever)
+		text, _ := json.Marshal(e) // it has only texts and a number
+		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
+	})
+}
+
+// portForward answers with the ID of a pod's sandbox, or with what a port of that sandbox answers to a GET
+// (containerd's internal/cri/server/sandbox_portforward_linux.go, v2.1).
+func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Values) {
+	id := options.Get("sandbox")
+	sandbox, err := kl.findSandbox(of, id)
+	switch {
+	case err != nil:
+		call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
+	case id == "":
+		call.Reply(&api.Response{Status: statusOK, Body: sandbox.ID})
+	default:
+		kl.getPage(sandbox, options.Get("port"), options.Get("path"), func(page *containerd.Page, err error) {
+			if err != nil {
+				call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
+				return
+			}
+			text, _ := json.Marshal(page) // it has only texts and a number
+			call.Reply(&api.Response{Status: statusOK, Body: string(text)})
+		})
+	}
+}
+
+// findSandbox returns the ready sandbox of a pod; id is "" if any will do.
+func (kl *Kubelet) findSandbox(of []string, id string) (*containerd.Sandbox, error) {
+	for _, s := range kl.runtime.Sandboxes() {
+		if s.Ready && s.Namespace == of[0] && s.Name == of[1] && (id == "" || s.ID == id) {
+			return s, nil
+		}
+	}
+	return nil, containerd.ErrNoSandbox(id)
+}
+
+// getPage sends a GET to a port of a sandbox.
+func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done func(*containerd.Page, error)) {
+	transport := hardware.NewTransport(kl.process, hardware.TransportConfig{})
+	request := &api.Request{Verb: api.Get, Path: path, User: "system:anonymous"}
+	transport.Start(sandbox.IP+":"+port, request, sim.Forever, func(answer any, err error) {
+		transport.Close()
+		switch found := answer.(type) {
+		case *containerd.Page:
+			done(found, nil)
+		case hardware.HTTPAnswer:
+			status, body := found.HTTPStatus()
+			done(&containerd.Page{Status: status, Body: body}, nil)
+		default:
+			done(nil, errNotForwarded(sandbox, port, err))
+		}
+	})
+}
+
+// errNotForwarded is containerd's error for a port of a sandbox that it cannot connect to.
+func errNotForwarded(sandbox *containerd.Sandbox, port string, err error) error {
+	return fmt.Errorf("failed to execute portforward in network namespace: failed to connect to localhost:%s inside "+
+		"namespace %q, IPv4: %s", port, sandbox.ID, strings.Replace(fmt.Sprint(err), "tcp "+sandbox.IP, "tcp4 127.0.0.1", 1))
+}

@@ -1,0 +1,368 @@
+package bench_test
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"ksim/internal/host/memory"
+	_ "ksim/internal/host/memory/tuned" // as in the command
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// The budgets of docs/performance.md. `go test -bench . -run '^$' ./test/bench` measures them all.
+
+// BenchmarkKernelEvent is one event of the kernel: scheduled, queued among a thousand, run.
+func BenchmarkKernelEvent(b *testing.B) {
+	k := sim.New(1)
+	defer k.Close()
+	for i := range 1000 {
+		k.Root().After(time.Duration(i+1)*time.Hour, "later", func() {})
+	}
+	n := 0
+	var next func()
+	next = func() {
+		if n++; n < b.N {
+			k.Root().After(time.Microsecond, "next", next)
+		}
+	}
+	next()
+	b.ReportAllocs()
+	b.ResetTimer()
+	require.NoError(b, k.RunUntil(sim.Time(b.N)*sim.Time(time.Microsecond)))
+}
+
+// BenchmarkKernelTimers is one event of the kernel as a cluster has them: a packet of half a millisecond sets a
+// time-out of ten seconds or more, among thousands, and stops an earlier one.
+func BenchmarkKernelTimers(b *testing.B) {
+	k := sim.New(1)
+	defer k.Close()
+	random := k.Rand("benchmark")
+	var pending [5000]sim.Timer
+	never := func() { b.Fail() }
+	n := 0
+	var next func()
+	next = func() {
+		if n++; n >= b.N {
+			return
+		}
+		t := &pending[random.IntN(len(pending))]
+		t.Stop()
+		*t = k.Root().After(10*time.Second+time.Duration(random.IntN(30_000))*time.Millisecond, "time-out", never)
+		k.Root().After(500*time.Microsecond+time.Duration(random.IntN(200_000)), "packet", next)
+	}
+	for range 20 { // packets on the wires
+		next()
+	}
+	b.ReportAllocs()
+	b.ResetTimer()
+	for n < b.N {
+		if _, err := k.Step(); err != nil { // require costs more than the event
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkCall is one request and its answer between two machines, on a connection that is there.
+func BenchmarkCall(b *testing.B) {
+	k := sim.New(1)
+	defer k.Close()
+	dc := hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond})
+	machine := func(name string, main func(*hardware.Process)) {
+		m := dc.AddMachine(hardware.MachineSpec{Name: name})
+		m.PowerOn()
+		m.Start(name, main)
+	}
+	machine("server", func(p *hardware.Process) {
+		_, err := p.Serve(80, func(c *hardware.Call) { c.Reply(c.Request) })
+		require.NoError(b, err)
+	})
+	answered := 0
+	machine("client", func(p *hardware.Process) {
+		t := hardware.NewTransport(p, hardware.TransportConfig{})
+		var next func(any, error)
+		next = func(any, error) {
+			if answered++; answered <= b.N {
+				t.Start("server:80", "hello", 10*time.Second, next)
+			}
+		}
+		next(nil, nil)
+	})
+	b.ReportAllocs()
+	b.ResetTimer()
+	for answered <= b.N {
+		if _, err := k.Step(); err != nil { // require costs more than the event
+			b.Fatal(err)
+		}
+	}
+}
+
+// group is three etcd members and a client process on a fourth machine.
+func group(b *testing.B) (*hardware.Datacenter, *raft.Client) {
+	k := sim.New(1)
+	b.Cleanup(k.Close)
+	dc := hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond})
+	members := "m1=https://m1:2380,m2=https://m2:2380,m3=https://m3:2380"
+	for _, name := range []string{"m1", "m2", "m3"} {
+		m := dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: time.Millisecond})
+		m.PowerOn()
+		m.Start("etcd", func(p *hardware.Process) {
+			raft.Main(p, []string{"--name=" + name, "--data-dir=/var/lib/etcd", "--initial-cluster=" + members,
+				"--initial-advertise-peer-urls=https://" + name + ":2380", "--listen-peer-urls=https://" + name + ":2380",
+				"--listen-client-urls=https://" + name + ":2379", "--advertise-client-urls=https://" + name + ":2379"})
+		})
+	}
+	admin := dc.AddMachine(hardware.MachineSpec{Name: "admin"})
+	admin.PowerOn()
+	var client *raft.Client
+	admin.Start("client", func(p *hardware.Process) {
+		client = raft.NewClient(p, raft.ClientConfig{Endpoints: []string{"m1:2379"}})
+	})
+	require.NoError(b, k.RunUntil(sim.Time(10*time.Second)))
+	return dc, client
+}
+
+// BenchmarkRaftCommit is one write of 500 bytes through three members, from the client's call to its answer.
+func BenchmarkRaftCommit(b *testing.B) {
+	dc, client := group(b)
+	k := dc.Kernel()
+	value := make([]byte, 500)
+	b.ReportAllocs()
+	b.ResetTimer()
+	for range b.N {
+		done := false
+		client.Start(&raft.PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: value}, time.Minute,
+			func(_ any, err error) {
+				require.NoError(b, err)
+				done = true
+			})
+		for !done {
+			if _, err := k.Step(); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+}
+
+// BenchmarkNodeFailure is a whole run of the scenario. It reports how many times that costs what its three etcd members
+// alone do in the same virtual time: when nobody asks anything of them (x-idle-raft), and when they take as many writes
+// (x-bare-raft).
+func BenchmarkNodeFailure(b *testing.B) {
+	source, err := scenario.Builtin("node-failure")
+	require.NoError(b, err)
+	scenario, err := scenario.Parse(source)
+	require.NoError(b, err)
+	var virtual time.Duration
+	var writes int64
+	keeper := memory.Keep(memory.Budget)
+	look := func(time.Duration) bool { keeper.Look(); return true }
+	b.ReportAllocs()
+	began := cpuTime()
+	for b.Loop() {
+		run, result, err := runner.Play(scenario, runner.Options{Progress: look})
+		require.NoError(b, err)
+		require.Equal(b, "pass", string(result.Verdict))
+		virtual, writes = run.Kernel.Now().Duration(), run.Cluster.World().Etcd().Revision
+	}
+	whole := (cpuTime() - began) / time.Duration(b.N)
+	b.ReportMetric(float64(whole)/float64(bareRaft(b, virtual, 0)), "x-idle-raft")
+	b.ReportMetric(float64(whole)/float64(bareRaft(b, virtual, writes)), "x-bare-raft")
+	b.ReportMetric(virtual.Seconds()*float64(time.Second)/float64(whole), "x-life")
+}
+
+// bareRaft returns what three members cost for that long, if they take so many writes of 500 bytes, evenly spread.
+func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
+	dc, client := group(b)
+	k := dc.Kernel()
+	const rounds = 10
+	put := &raft.PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: make([]byte, 500)}
+	began, start, written := cpuTime(), k.Now(), int64(0)
+	for k.Now() < start.Add(rounds*virtual) {
+		for due := int64(k.Now()-start) * writes / int64(virtual); written < due; written++ {
+			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })
+		}
+		require.NoError(b, k.RunUntil(k.Now().Add(100*time.Millisecond)))
+		dc.Stir() // or the members would rest
+	}
+	return (cpuTime() - began) / rounds
+}
+
+// BenchmarkZoneLoss500 is 500 nodes with 10,000 pods in five zones that come up, lose a zone with all its machines (a
+// control plane among them) and settle: every pod runs elsewhere. It reports the rate against life, and the memory that
+// the process holds in the end.
+func BenchmarkZoneLoss500(b *testing.B) { zoneLoss(b, 500, 10_000) }
+
+// BenchmarkZoneLoss5000 is the largest cluster that Kubernetes supports: 5,000 nodes, 150,000 pods.
+func BenchmarkZoneLoss5000(b *testing.B) {
+	if testing.Short() {
+		b.Skip("takes minutes")
+	}
+	zoneLoss(b, 5000, 150_000)
+}
+
+// BenchmarkLargeScenario is a scenario file for such a cluster, with expectations that look at all pods after every
+// change, from power-on to its verdict. It reports the rate against life.
+func BenchmarkLargeScenario(b *testing.B) {
+	manifests := ""
+	for i := range 10 {
+		manifests += fmt.Sprintf(`
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: app-%[1]d}
+    spec:
+      replicas: 1000
+      selector: {matchLabels: {app: app-%[1]d}}
+      template:
+        metadata: {labels: {app: app-%[1]d}}
+        spec: {containers: [{name: app, image: registry.local/app}]}`, i)
+	}
+	scenario, err := scenario.Parse(scenario.Source{Name: "large.yaml", Data: []byte(`ksim: 1
+name: large
+duration: 30m
+cluster: {controlPlanes: 3, workers: 500, zones: [a, b, c, d, e]}
+manifests:` + manifests + `
+steps:
+  - {name: a zone loses power, at: 5m, run: fault crash zone/a}
+expect:
+  - {name: all have run, eventually: podsOf("app-9").ready().size() == 1000}
+  - name: in the end all run where there is power
+    finally: pods.filter(p, p.metadata.namespace == "default" && !has(p.metadata.deletionTimestamp)).ready().size() ==
+      10000
+  - {name: never all are gone, never: 'pods.all(p, has(p.metadata.deletionTimestamp))'}
+  - {name: containers go on, always: 'machines["worker-2"].containers.size() > 0'}
+`)})
+	require.NoError(b, err)
+	keeper := memory.Keep(memory.Budget)
+	for b.Loop() {
+		began := cpuTime()
+		look := func(time.Duration) bool { keeper.Look(); return true }
+		run, result, err := runner.Play(scenario, runner.Options{Quiet: true, Progress: look})
+		require.NoError(b, err)
+		require.Equal(b, runner.Pass, result.Verdict, "%v", result.Expectations)
+		b.ReportMetric(float64(run.Kernel.Now())/float64(cpuTime()-began), "x-life")
+	}
+}
+
+func zoneLoss(b *testing.B, nodes, pods int) {
+	keeper := memory.Keep(memory.Budget)
+	for b.Loop() {
+		began := cpuTime()
+		k := sim.New(1)
+		c, err := cluster.New(k, largeSpec(nodes))
+		require.NoError(b, err)
+		step := func(within time.Duration, done func() bool) {
+			limit := k.Now().Add(within)
+			for !done() {
+				for range 60 {
+					require.NoError(b, k.RunUntil(k.Now().Add(time.Second)))
+					keeper.Look()
+				}
+				require.Less(b, k.Now(), limit)
+			}
+		}
+		step(10*time.Minute, func() bool { return countNodes(c) == nodes+3 })
+		createDeployments(b, c, pods)
+		step(30*time.Minute, func() bool { return countRunning(c) == pods })
+		for _, m := range c.Spec().Machines() {
+			if c.Machine(m.Name).Zone == "a" {
+				require.NoError(b, c.Faults().Crash(m.Name))
+			}
+		}
+		step(time.Hour, func() bool { return countRunning(c) == pods })
+		cost := cpuTime() - began
+		var memory runtime.MemStats
+		runtime.ReadMemStats(&memory)
+		b.ReportMetric(float64(k.Now())/float64(cost), "x-life")
+		b.ReportMetric(float64(memory.Sys)/(1<<20), "MiB")
+		k.Close()
+	}
+}
+
+func largeSpec(nodes int) *spec.Cluster {
+	s := &spec.Cluster{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Stacked, ControlPlanes: 3,
+		Zones: []string{"a", "b", "c", "d", "e"},
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, On: spec.OnMachines, Check: "/healthz",
+			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
+		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
+	for i := range nodes {
+		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i+1), CPU: "32", Memory: "64Gi"})
+	}
+	if nodes > 1000 { // the defaults, 20 requests a second and a node in ten seconds, would take hours
+		faster := []spec.Flag{{Name: "kube-api-qps", Value: "300"}, {Name: "kube-api-burst", Value: "300"}}
+		s.Flags = map[string][]spec.Flag{"kube-scheduler": faster,
+			"kube-controller-manager": append(faster[:2:2], spec.Flag{Name: "node-eviction-rate", Value: "5"})}
+	}
+	return s
+}
+
+// createDeployments makes ten Deployments with that many pods in all.
+func createDeployments(b *testing.B, c *cluster.Cluster, pods int) {
+	done := 0
+	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
+		client := c.Client(process, controlplane.ClientConfig{Server: "https://lb-1:6443", User: "kubernetes-admin",
+			UserAgent: "kubectl/v1.36.0"})
+		for i := range 10 {
+			name, replicas := fmt.Sprintf("app-%d", i), int32(pods/10)
+			labels := map[string]string{"app": name}
+			surge := intstr.FromInt32(0)
+			d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
+				Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
+					Strategy: appsv1.DeploymentStrategy{RollingUpdate: &appsv1.RollingUpdateDeployment{MaxSurge: &surge}},
+					Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels},
+						Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "registry.local/app:1"}}}}}}
+			client.Start(&api.Request{Verb: api.Create, Resource: api.Deployments, Namespace: "default", Name: name, Object: d},
+				func(_ *api.Response, err error) {
+					require.NoError(b, err)
+					done++
+				})
+		}
+	})
+	for done < 10 {
+		_, err := c.Kernel().Step()
+		require.NoError(b, err)
+	}
+}
+
+func countNodes(c *cluster.Cluster) int {
+	n := 0
+	for _, object := range c.World().Objects(api.Nodes) {
+		for _, condition := range object.(*corev1.Node).Status.Conditions {
+			if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionTrue {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// countRunning counts the containers of the Deployments that run where there is power.
+func countRunning(c *cluster.Cluster) int {
+	n := 0
+	for _, m := range c.World().Machines() {
+		if !m.Up {
+			continue
+		}
+		for _, container := range c.World().Inspect(m.Name).Containers {
+			if container.Running && container.Namespace == "default" {
+				n++
+			}
+		}
+	}
+	return n
+}

@@ -1,0 +1,127 @@
+package judge_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/scenario"
+)
+
+// blames checks the causes in a sentence that has been read: "worker-1 is off: 2 pods down" is true only if the pods
+// are down because the machine is off.
+func (m *instant) blames() (wrong []string) {
+	const most = 3 // steps: each choice of them is played
+	if len(m.scenario.Steps) > most {
+		return nil
+	}
+	faults, later := []string(nil), false
+	for _, part := range m.parts {
+		switch {
+		case part == ": " && faults == nil: // a reason follows
+			return nil
+		case strings.HasPrefix(part, " after ") && isOneOf(m.parts[0], effectClaims):
+			typed := func(with, without *judge) bool { return with.types(part) && !without.types(part) }
+			if m.types(part) && !m.matters(typed, m.parts[0]) {
+				return []string{fmt.Sprintf("%q is not so%s", m.parts[0], part)}
+			}
+		case isOneOf(part, conditionClaims):
+			faults = append(faults, part)
+		case isOneOf(part, effectClaims) && faults != nil:
+			// The first effect comes from all the faults, a later one from some of them.
+			innocent := slices.DeleteFunc(slices.Clone(faults), func(fault string) bool { return m.causes(fault, part) })
+			if len(innocent) == len(faults) || len(innocent) > 0 && !later {
+				wrong = append(wrong, fmt.Sprintf("%q is not the cause of %q", innocent[0], part))
+			}
+			later = true
+		}
+	}
+	return wrong
+}
+
+func isOneOf(part string, claims []claim) bool {
+	return slices.ContainsFunc(claims, func(c claim) bool {
+		return compiled("^(?:" + c.form + ")$").MatchString(part)
+	})
+}
+
+// types reports whether the command in "after COMMAND." is that of a step.
+func (j *judge) types(after string) bool {
+	return slices.ContainsFunc(j.scenario.Steps, func(s scenario.Step) bool { return after == " after "+s.Run+"." })
+}
+
+// causes reports whether one of the scenario's steps makes a fault, and makes the difference for an effect.
+func (m *instant) causes(fault, effect string) bool {
+	if m.variant(0).has(fault, m.at) > 0 { // no step makes it, as when a certificate expires
+		return true
+	}
+	return m.matters(func(with, without *judge) bool { return with.has(fault, m.at) > without.has(fault, m.at) }, effect)
+}
+
+// matters reports whether a step that is meant makes the difference for an effect. It tries that beside each choice of
+// the other steps, because another one may be enough for the same effect.
+func (m *instant) matters(meant func(with, without *judge) bool, effect string) bool {
+	for steps := 1<<len(m.scenario.Steps) - 1; steps > 0; steps-- {
+		for i := range m.scenario.Steps {
+			if steps&(1<<i) == 0 {
+				continue
+			}
+			with, without := m.variant(steps), m.variant(steps&^(1<<i))
+			if meant(with, without) && with.differs(without, effect, m.at) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// has returns how much of a fault there is at a time: 0 none, 1 on some of its machines, 2 on all.
+func (j *judge) has(fault string, at time.Duration) int {
+	switch m := (&instant{judge: j, at: at}); {
+	case m.read(fault, conditionClaims) == nil:
+		return 2
+	case m.holds != nil && m.holds(m.now()):
+		return 1
+	}
+	return 0
+}
+
+// differs reports whether an effect is there at a time, and is not in another run. An effect that comes and goes does
+// so at other times in each run, so some seconds around that time count, too.
+func (j *judge) differs(other *judge, effect string, at time.Duration) bool {
+	const around, some = 30 * time.Second, 5
+	only := func(at time.Duration) bool {
+		return (&instant{judge: j, at: at}).read(effect, effectClaims) == nil &&
+			(&instant{judge: other, at: at}).read(effect, effectClaims) != nil
+	}
+	seconds := 0
+	for t := max(at-around, 0); t <= at+around; t += time.Second {
+		if only(t) {
+			seconds++
+		}
+	}
+	return only(at) || seconds >= some
+}
+
+// variant returns a judge of the same scenario with only those steps whose bits are set.
+func (j *judge) variant(steps int) *judge {
+	if steps == 1<<len(j.scenario.Steps)-1 {
+		return j
+	}
+	if j.variants[steps] == nil {
+		s := *j.scenario
+		s.Steps = nil
+		for i, step := range j.scenario.Steps {
+			if steps&(1<<i) != 0 {
+				s.Steps = append(s.Steps, step)
+			}
+		}
+		w, err := attend(&s, j.seed, j.end, 0, "")
+		if err != nil {
+			panic(err) // it ran with all steps
+		}
+		j.variants[steps] = &judge{scenario: &s, seed: j.seed, witness: w}
+	}
+	return j.variants[steps]
+}

@@ -1,0 +1,238 @@
+package judge_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+	"ksim/internal/ui/cockpit"
+)
+
+// These tests make many small clusters: collecting their memory less often takes a fifth less time.
+func init() { debug.SetGCPercent(400) }
+
+var (
+	trials = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
+	first  = flag.Int("first", 3, "the number of the first of them: it is its seed")
+	named  = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
+		"those of the library that are judged; all: all of them")
+)
+
+// The top line and NEXT are true: each sentence is compared with the true state of the cluster, now and later, in
+// another run of the same scenario. A sentence without a check is an error, too.
+//
+// A long check:  go test ./test/judge -trials 250 -timeout 2h
+func TestTheScreenIsTrue(t *testing.T) {
+	trials := *trials
+	if trials == 0 {
+		trials = 1
+	}
+	found := &findings{}
+	for seed := *first; seed < *first+trials; seed++ {
+		source, moments := randomScenario(rand.New(rand.NewPCG(uint64(seed), 0)))
+		j, err := newJudge(source, uint64(seed))
+		require.NoError(t, err, "trial %d: %s", seed, source)
+		require.NoError(t, j.judge(moments, found), "trial %d: %s", seed, source)
+	}
+	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
+	if text := found.String(); text != "" {
+		t.Error(text)
+	}
+}
+
+// The same for the scenarios that ksim brings, each at random moments.
+//
+// All of them:  KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
+func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
+	thorough.Skip(t)
+	names := strings.Split(*named, ",")
+	if *named == "all" {
+		names = scenario.Builtins()
+	}
+	found := &findings{}
+	for i, name := range names {
+		source, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		j, err := newJudge(string(source.Data), 1)
+		require.NoError(t, err)
+		r, length := rand.New(rand.NewPCG(uint64(i), uint64(*first))), 10*time.Minute
+		if j.scenario.Duration != nil {
+			length = *j.scenario.Duration
+		}
+		var moments []time.Duration
+		for range 5 {
+			at := time.Duration(r.Int64N(int64(length)))
+			moments = append(moments, at.Round(time.Millisecond))
+		}
+		slices.Sort(moments)
+		require.NoError(t, j.judge(moments, found), name)
+	}
+	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
+	if text := found.String(); text != "" {
+		t.Error(text)
+	}
+}
+
+// findings are the sentences that were not true, by kind.
+type findings struct {
+	moments, sentences int
+	kinds              map[string][]string // examples
+}
+
+func (f *findings) add(kind, example string) {
+	if f.kinds == nil {
+		f.kinds = map[string][]string{}
+	}
+	f.kinds[kind] = append(f.kinds[kind], example)
+}
+
+func (f *findings) String() string {
+	var kinds []string
+	for kind := range f.kinds { // any order: sorted
+		kinds = append(kinds, kind)
+	}
+	slices.SortFunc(kinds, func(a, b string) int {
+		if n := len(f.kinds[b]) - len(f.kinds[a]); n != 0 {
+			return n
+		}
+		return strings.Compare(a, b)
+	})
+	var b strings.Builder
+	for _, kind := range kinds {
+		fmt.Fprintf(&b, "%d times: %s\n", len(f.kinds[kind]), kind)
+		for _, example := range f.kinds[kind][:min(len(f.kinds[kind]), 3)] {
+			fmt.Fprintf(&b, "    %s\n", example)
+		}
+	}
+	return b.String()
+}
+
+// judge compares what the cockpit says of a scenario with a witness.
+type judge struct {
+	scenario *scenario.Scenario
+	source   string
+	seed     uint64
+	*witness
+	variants map[int]*judge // of the scenario with only some of its steps, by a bit for each step
+}
+
+func newJudge(source string, seed uint64) (*judge, error) {
+	s, err := scenario.Parse(scenario.Source{Name: "judged.yaml", Data: []byte(source)})
+	return &judge{scenario: s, source: source, seed: seed, variants: map[int]*judge{}}, err
+}
+
+// horizon is how long after a moment its sentences are checked: the cockpit looks ahead as far.
+const horizon = 30 * time.Minute
+
+// judge checks the screens of some moments.
+func (j *judge) judge(moments []time.Duration, found *findings) error {
+	s, err := session.New(j.scenario, session.Options{Seed: j.seed})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if j.witness, err = attend(j.scenario, j.seed, moments[len(moments)-1]+horizon+time.Minute, 0, ""); err != nil {
+		return err
+	}
+	for _, at := range moments {
+		s.Advance(at, never)
+		found.moments++
+		j.check(cockpit.Summarize(s), at, found)
+	}
+	return nil
+}
+
+// check checks the sentences of one screen.
+func (j *judge) check(s *cockpit.Summary, at time.Duration, found *findings) {
+	said := func(sentence string, m *instant, claims []claim) {
+		found.sentences++
+		m.judge = j
+		for _, wrong := range append(m.read(sentence, claims), m.blames()...) {
+			found.add(kindOf(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
+				scenario.Clock(at), wrong, sentence, scenario.Clock(max(m.then, m.at)), stepsOf(j.scenario)))
+		}
+	}
+	top := &instant{at: at}
+	if s.Advice != nil {
+		top.advice = s.Advice.Command
+	}
+	said(s.Headline, top, headlineClaims)
+	for _, line := range s.Next {
+		if line.In != nil {
+			said(line.What, &instant{at: at, then: at + time.Duration(*line.In)}, nextClaims)
+			continue
+		}
+		_, what, _ := strings.Cut(line.What, ": ") // still: worker-1 is NotReady
+		said(what+".", &instant{at: at + time.Duration(s.Played)}, headlineClaims)
+	}
+}
+
+func stepsOf(s *scenario.Scenario) string {
+	var all []string
+	for _, step := range s.Steps {
+		if step.At != nil {
+			all = append(all, scenario.Clock(*step.At)+" $ "+step.Run)
+		}
+	}
+	return strings.Join(all, "   ")
+}
+
+// kindOf is a finding without names and numbers.
+func kindOf(wrong string) string {
+	wrong = regexp.MustCompile(`\b(cp|worker|lb|etcd)-\d+\b`).ReplaceAllString(wrong, "M")
+	wrong = regexp.MustCompile(`\b\w+-\.\.\w+|\b(web|db|agent|bare)\b[-\w]*`).ReplaceAllString(wrong, "P")
+	wrong = regexp.MustCompile(`\d+(:\d\d)*(\.\d+)?`).ReplaceAllString(wrong, "N")
+	return regexp.MustCompile(`M(, M| and M)+`).ReplaceAllString(wrong, "M")
+}
+
+// claim is a form that a part of a sentence can have, and how to find out whether it is true.
+type claim struct {
+	form  string // a regular expression
+	check func(m *instant, words []string) (wrong string)
+}
+
+// instant is the time at which a sentence is said, and what it has said so far.
+type instant struct {
+	*judge
+	at     time.Duration
+	then   time.Duration // when something happens that it tells of; 0: it tells what is so now
+	holds  func(*state) bool
+	over   func() (at time.Duration, ends bool)
+	advice string   // the command behind its words
+	parts  []string // that have been read
+}
+
+// read takes a sentence apart and returns what is wrong in it.
+func (m *instant) read(sentence string, claims []claim) (wrong []string) {
+	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
+		var form *regexp.Regexp
+		i := slices.IndexFunc(claims, func(c claim) bool {
+			form = compiled("^(?:" + c.form + ")")
+			return form.MatchString(rest)
+		})
+		if i < 0 {
+			return append(wrong, "no check for: "+rest)
+		}
+		words := form.FindStringSubmatch(rest)
+		part, left := words[0], rest[len(words[0]):]
+		if n := form.SubexpIndex("rest"); n > 0 { // what follows decides where this part ends
+			part, left = strings.TrimSuffix(part, words[n]), words[n]
+		}
+		if text := claims[i].check(m, words[1:]); text != "" {
+			wrong = append(wrong, fmt.Sprintf("%q: %s", strings.TrimSpace(part), text))
+		}
+		m.parts, rest = append(m.parts, part), left
+	}
+	return wrong
+}

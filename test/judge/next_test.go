@@ -1,0 +1,324 @@
+package judge_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+)
+
+const someForm = `(?:the )?(.+?)` // names, or a number of pods
+
+// nextClaims are the lines of NEXT that have a time: what happens then.
+var nextClaims = slices.Concat([]claim{
+	{`\$ (.*)$`, func(m *instant, words []string) string {
+		return wrongIf(!slices.ContainsFunc(m.scenario.Steps, func(s scenario.Step) bool {
+			return (s.At == nil || near(*s.At, m.then)) && strings.HasPrefix(strings.TrimSpace(s.Run), words[0])
+		}), "no such step is due then")
+	}},
+	{oneForm + `: (no request succeeds any more|some requests fail|every request succeeds again)$`,
+		func(m *instant, words []string) string {
+			_, before := m.requests(words[0], m.then-2*time.Second, m.then-time.Millisecond)
+			sent, after := m.requests(words[0], m.then, m.then+2*time.Second)
+			switch words[1][0] {
+			case 'n':
+				return wrongIf(after < sent || after == 0, fmt.Sprintf("%d of %d fail", after, sent))
+			case 's':
+				return wrongIf(after == 0, "none fail")
+			}
+			_, after = m.requests(words[0], m.then+time.Second, m.then+3*time.Second) // in the seconds that begin later
+			return cmp.Or(wrongIf(before == 0 && !m.ends(words[0]), "none have failed"),
+				wrongIf(after > 0, "some fail"))
+		}},
+	{someForm + ` (gets?|gets? no more) requests from the load balancer(?: again)?$`,
+		func(m *instant, words []string) string {
+			const checks = 7 * time.Second // a load balancer notices after three of them
+			for _, name := range namesIn(words[0]) {
+				lost := strings.HasSuffix(words[1], "more")
+				at, ok := m.first(max(m.then-checks, 0), func(s *state) bool {
+					if lost {
+						return m.failsChecks(s, name)
+					}
+					return s.api[name] || s.running("API server on "+name) // a check may pass between two that fail
+				})
+				if !ok || at > m.then+time.Second {
+					return name + " changes " + when(at, ok)
+				}
+			}
+			return ""
+		}},
+	{someForm + ` fails its health check, too, so all API servers get requests$`, func(m *instant, words []string) string {
+		return wrongIf(!m.failsChecks(m.witness.at(m.then), namesIn(words[0])[0]), "it is healthy")
+	}},
+	{`evictions stop: all nodes are NotReady$`, func(m *instant, _ []string) string {
+		return m.turns(func(s *state) bool {
+			return !slices.ContainsFunc(s.objects["nodes"], func(o api.Object) bool { return s.ready(o.GetName()) == "True" })
+		})
+	}},
+	{`(\d+) pods start again$`, func(m *instant, words []string) string {
+		after := m.witness.at(m.then + 2*time.Second)
+		n := len(slices.DeleteFunc(after.pods(), func(p *corev1.Pod) bool { return !after.runs(p) }))
+		said, _ := strconv.Atoi(words[0])
+		return wrongIf(n < said, fmt.Sprintf("%d run", n))
+	}},
+	{oneForm + `: the certificate of the API server has expired: .*$`, func(m *instant, words []string) string {
+		return m.turns(func(s *state) bool { return s.has(words[0], "expired certificate") })
+	}},
+	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails for good)$`,
+		func(*instant, []string) string { return "" }}, // the witness knows no volumes and no Jobs
+	{oneForm + `: The node was low on resource: .*$`, func(m *instant, words []string) string {
+		return m.turns(func(s *state) bool {
+			return !slices.ContainsFunc(s.named(words[0]), func(p *corev1.Pod) bool {
+				return p.Status.Phase != corev1.PodFailed
+			})
+		})
+	}},
+	{someForm + ` (?:has its pod|has all its (\d+) pods) again$`, func(m *instant, words []string) string {
+		complete := func(s *state, works func(*corev1.Pod) bool) bool {
+			return !slices.ContainsFunc(s.missing(works), func(short string) bool {
+				return strings.HasPrefix(short, words[0]+" ")
+			})
+		}
+		if m.turns(func(s *state) bool { return complete(s, isReady) }) == "" { // as the API knows
+			return ""
+		}
+		return m.turns(func(s *state) bool { return complete(s, s.serves) })
+	}},
+}, each([]predicate{
+	{`(?:is|are) (?:deleted|marked for deletion|replaced)(?:,.*|:.*| by .*| on .*)?`,
+		func(s *state, name string, _ []string) bool {
+			return !slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+		}},
+	{`(?:is|are) evicted by (?:its|their) kubelets?`, func(s *state, name string, _ []string) bool {
+		return !s.running(name)
+	}},
+	{`becomes? NotReady`, func(s *state, name string, _ []string) bool {
+		return s.node(name) != nil && s.ready(name) != "True"
+	}},
+	{`becomes? Ready`, func(s *state, name string, _ []string) bool { return s.ready(name) == "True" }},
+	{`joins? the cluster`, func(s *state, name string, _ []string) bool { return s.node(name) != nil }},
+	{`(?:becomes?|takes? over as|continues? as|(?:is|are) again) (?:the active )?(controller manager|scheduler)`,
+		func(s *state, name string, words []string) bool {
+			return slices.Contains(s.leaders[componentOf(words[0])], name)
+		}},
+	{`(?:is|are) no longer the active (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
+		return !slices.Contains(s.leaders[componentOf(words[0])], name)
+	}},
+	{`(?:is|are) elected leaders? of etcd`, func(s *state, name string, _ []string) bool {
+		return s.etcd.Leader == name
+	}},
+	{`stops? leading etcd`, func(s *state, name string, _ []string) bool { return s.etcd.Leader != name }},
+	{`(?:has|have) no etcd leader`, func(s *state, _ string, _ []string) bool { return s.etcd.Leader == "" }},
+	{`(?:has|have) no room left: etcd takes no writes`, func(s *state, name string, _ []string) bool {
+		return s.member(name).Alarm != ""
+	}},
+	{`takes? writes again`, func(s *state, name string, _ []string) bool { return s.member(name).Alarm == "" }},
+	{`drops? the shared address`, func(s *state, name string, _ []string) bool {
+		return len(s.machines[name].Addresses) == 0
+	}},
+	{`(?:takes? over the shared address|(?:becomes? the active|takes? over as|continues? as) kube-vip)`,
+		func(s *state, name string, _ []string) bool { return len(s.machines[name].Addresses) > 0 }},
+	{`starts? again`, func(s *state, name string, _ []string) bool {
+		if machine, ok := s.machines[name]; ok {
+			return machine.Up
+		}
+		return s.running(name)
+	}},
+	{`continues?`, func(s *state, name string, _ []string) bool {
+		process, machine, ok := strings.Cut(name, " on ")
+		if !ok {
+			return !s.has(name, "stands still")
+		}
+		return !s.has(machine, "paused "+componentOf(process)) && !s.has(machine, "paused "+process)
+	}},
+	{`goe?s? to ` + oneForm, func(s *state, name string, words []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.Spec.NodeName == words[0] })
+	}},
+	{`(?:is|are) created, and waits? for a node`, func(s *state, name string, _ []string) bool {
+		return len(s.named(name)) > 0
+	}},
+}), around([]predicate{
+	{`serves? clients of etcd`, func(s *state, name string, _ []string) bool { return s.member(name).Connected }},
+	{`stops? running etcd`, func(s *state, name string, _ []string) bool { return !s.member(name).Up }},
+	{`finds? out that (?:it was|they were) removed from etcd`, func(s *state, name string, _ []string) bool {
+		return !s.member(name).Up // another may have its name
+	}},
+	{`gives? up as kube-vip`, func(s *state, name string, _ []string) bool { // the address stays a little longer
+		return len(s.machines[name].Addresses) == 0 || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
+	}},
+	{`gives? up as (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
+		component := componentOf(words[0]) // it works until it has ended
+		return !slices.Contains(s.leaders[component], name) || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
+	}},
+	{`ends?, and systemd (?:starts? (?:it|them) again|gives (?:it|them) up)`,
+		func(s *state, name string, _ []string) bool { return !s.running(strings.TrimPrefix(name, "the ")) }},
+	{`ends?`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
+	{`gets? (?:its volume|their volumes)|makes? room for a pod of higher priority`,
+		func(s *state, name string, _ []string) bool { return len(s.named(name)) > 0 }},
+	{`(?:is|are) not evicted: .*`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+	}},
+	{`(?:waits? for|cannot mount) (?:its volume|their volumes)`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.Spec.NodeName != "" && !s.runs(p) })
+	}},
+	{`cannot create pods`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.objects["replicasets"], func(o api.Object) bool {
+			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0 // ReplicaFailure is the only one
+		})
+	}},
+	{`(blocks? requests: .*|admits? requests again)`, func(s *state, name string, words []string) bool {
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.serves(p) } // the webhook has its name
+		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
+	}},
+	{`takes? a snapshot from the etcd leader`, func(s *state, name string, _ []string) bool { return s.member(name).Up }},
+	{`(?:is|are) ignored by members of another etcd cluster`, func(s *state, name string, _ []string) bool {
+		return slices.Contains(s.machines[name].Processes, "etcd") // the witness knows the ID of only one cluster
+	}},
+}), lasting([]predicate{
+	{`(?:has|have) an etcd leader again`, func(s *state, name string, _ []string) bool {
+		return s.etcd.Leader != "" && s.member(name).Up // whether it had lost it, only the member knows
+	}},
+	{`fails? to start`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
+}))
+
+// podClaims say what pods wait for. Something else may have been said before.
+var podClaims = ofPods(lasting([]predicate{
+	{`(?:stays?|is|are) Terminating: (?:no kubelet confirms the end|its containers have time to end \(\w+\))`,
+		func(s *state, name string, _ []string) bool {
+			return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp != nil })
+		}},
+	{`waits?: no node fits|cannot be scheduled: [^;.]*`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool {
+			return slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
+				return c.Reason == corev1.PodReasonUnschedulable
+			})
+		})
+	}},
+	{`waits?(?: for (?:a node|[\w.-]+)|:.*?)|(?:has|have) failed, and nothing replaces (?:it|them)`,
+		func(s *state, name string, _ []string) bool {
+			return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool {
+				return p.DeletionTimestamp == nil && (!s.serves(p) || !isReady(p))
+			})
+		}},
+	{`(?:is|are) not evicted:[^;.]*`, func(s *state, name string, _ []string) bool {
+		return slices.ContainsFunc(s.named(name), func(p *corev1.Pod) bool { return p.DeletionTimestamp == nil })
+	}},
+}))
+
+func ofPods(claims []claim) []claim {
+	for i := range claims {
+		claims[i].form = strings.Replace(claims[i].form, someForm, `(?:[:;,] )?(\d+ pods|`+listForm[1:], 1)
+	}
+	return claims
+}
+
+// predicate is what a line says of an object, and whether it is so.
+type predicate struct {
+	form string
+	is   func(s *state, name string, words []string) bool
+}
+
+// around makes claims of what is so of each of several objects at some time close to the one that a line names.
+func around(forms []predicate) []claim {
+	return about(forms, func(m *instant, is func(*state) bool) string {
+		const close = 2 * time.Second
+		at, ok := m.first(max(m.then-close, 0), is)
+		return wrongIf(!ok || at > m.then+close, "that is so "+when(at, ok))
+	})
+}
+
+// each makes claims of what happens to each of several objects.
+func each(forms []predicate) []claim {
+	return about(forms, func(m *instant, is func(*state) bool) string { return m.turns(is) })
+}
+
+// lasting makes claims of what is still so of each of several objects.
+func lasting(forms []predicate) []claim {
+	return about(forms, func(m *instant, is func(*state) bool) string { return m.still(is) })
+}
+
+func about(forms []predicate, check func(*instant, func(*state) bool) string) []claim {
+	var all []claim
+	for _, p := range forms {
+		const end = `(?P<rest>(?:; .*|, .*|\.(?: Press a: .*)?)?)$`
+		all = append(all, claim{someForm + ` (?:` + p.form + `)` + end, func(m *instant, words []string) string {
+			if n, _, counted := strings.Cut(words[0], " pods"); counted {
+				return m.several(n, func(s *state, name string) bool { return p.is(s, name, words[1:]) })
+			}
+			for _, name := range namesIn(words[0]) {
+				if wrong := check(m, func(s *state) bool { return p.is(s, name, words[1:]) }); wrong != "" {
+					return name + ": " + wrong
+				}
+			}
+			return ""
+		}})
+	}
+	return all
+}
+
+// turns checks that something begins to hold at the time that a line names.
+func (m *instant) turns(holds func(*state) bool) string {
+	const near = 2100 * time.Millisecond
+	from := max(m.then-near, 0) // the screen shows whole seconds
+	begun, ok := m.first(from, func(s *state) bool { return !holds(s) })
+	if ok && begun <= m.then+near {
+		if at, ok := m.first(begun, holds); ok && at <= m.then+near {
+			return ""
+		}
+	}
+	at, ok := m.first(m.at, func(s *state) bool { return !holds(s) })
+	if !ok {
+		return "that is so all the time"
+	}
+	at, ok = m.first(at, holds)
+	return "that happens " + when(at, ok)
+}
+
+// ends reports whether the last of some failing requests ends then: a single one may have waited for long.
+func (m *instant) ends(probe string) bool {
+	return slices.ContainsFunc(m.traffic, func(t runner.TrafficResult) bool {
+		return t.Name == probe && slices.ContainsFunc(t.Spells, func(s runner.Spell) bool { return near(m.then, s.To) })
+	})
+}
+
+// still checks that something holds at the time that a line is about.
+func (m *instant) still(holds func(*state) bool) string {
+	return wrongIf(!holds(m.witness.at(max(m.then, m.at))), "that is not so then")
+}
+
+// several checks that something happens to so many pods at the time that a line names, or still holds for them.
+func (m *instant) several(said string, is func(*state, string) bool) string {
+	const near = 1100 * time.Millisecond
+	then, before := max(m.then, m.at), m.witness.at(max(max(m.then, m.at)-near, m.at))
+	begun := map[string]bool{}
+	for _, s := range append(m.states, m.witness.at(then)) {
+		if s.since > then+near || s.since < then-near && s != m.witness.at(then) {
+			continue
+		}
+		for _, p := range slices.Concat(before.pods(), s.pods()) {
+			if is(s, p.Name) && (m.then == 0 || !is(before, p.Name) || len(before.named(p.Name)) == 0) {
+				begun[p.Name] = true
+			}
+		}
+	}
+	if n, err := strconv.Atoi(said); err == nil && n < len(begun) && 2*n >= len(begun) {
+		return "" // others follow a second later
+	}
+	return differs("are", len(begun), said)
+}
+
+// failsChecks reports whether a load balancer's checks of an API server can fail. They have no credentials.
+func (m *instant) failsChecks(s *state, name string) bool {
+	return !s.api[name] || len(s.machines[name].Wrong) > 0 || s.slow() ||
+		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
+}

@@ -1,0 +1,425 @@
+package judge_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// witness is a run of the same scenario with the same seed as the one that the cockpit shows. It notes the true state
+// of the cluster after each event, and knows nothing of reports and screens.
+type witness struct {
+	run     *runner.Run
+	seen    truth.Changes
+	states  []*state // in the order of time
+	traffic []runner.TrafficResult
+	end     time.Duration
+}
+
+// state is the true state of a cluster from a time on, until the next state.
+type state struct {
+	since    time.Duration
+	machines map[string]truth.Machine
+	etcd     truth.Etcd
+	leaders  map[string][]string
+	api      map[string]bool // by machine: its API server is ready
+	objects  map[string][]api.Object
+}
+
+// watched are the resources whose objects a state has.
+var watched = []*api.Resource{api.Pods, api.Nodes, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
+	api.PodDisruptionBudgets}
+
+// attend plays a scenario until a time. A command is typed at another time; "": none is.
+func attend(s *scenario.Scenario, seed uint64, until, at time.Duration, command string) (*witness, error) {
+	r, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{Seed: &seed, Quiet: true})
+	if err != nil {
+		return nil, err
+	}
+	defer r.Kernel.Close()
+	if err := r.Prepare(); err != nil {
+		return nil, err
+	}
+	w := &witness{run: r, end: until}
+	w.look()
+	r.Watch = func(sim.Time) { w.look() }
+	if command != "" {
+		if err := r.PlayUntil(at); err != nil {
+			return nil, err
+		}
+		r.Type(command)
+	}
+	if err := r.Reach(until); err != nil {
+		return nil, err
+	}
+	w.traffic = r.SoFar().Traffic
+	return w, nil
+}
+
+// look notes what has changed.
+func (w *witness) look() {
+	world := w.run.Cluster.World()
+	changes := world.Changes()
+	if w.states != nil && changes.Total == w.seen.Total {
+		return
+	}
+	first := w.states == nil
+	now := state{}
+	if !first {
+		now = *w.states[len(w.states)-1]
+	}
+	fresh := func(inputs ...truth.Input) bool {
+		return first || slices.ContainsFunc(inputs, func(i truth.Input) bool { return changes.Of[i] != w.seen.Of[i] })
+	}
+	changed := false
+	if fresh(truth.Machines, truth.Power, truth.Faults) {
+		changed, now.machines = true, map[string]truth.Machine{}
+		for _, m := range world.Machines() {
+			machine := world.Inspect(m.Name)
+			machine.Containers = slices.Clone(machine.Containers) // they hold until the next event
+			now.machines[m.Name] = machine
+		}
+	}
+	if etcd := world.Etcd(); fresh(truth.EtcdState) && (first || etcdText(&etcd) != etcdText(&now.etcd)) {
+		changed, now.etcd = true, etcd
+		now.etcd.Members = slices.Clone(etcd.Members)
+	}
+	if fresh(truth.LeadersState) {
+		changed, now.leaders = true, map[string][]string{}
+		for _, c := range []string{"kube-controller-manager", "kube-scheduler"} {
+			now.leaders[c] = slices.Clone(world.Leaders(c))
+		}
+	}
+	if fresh(truth.APIReadyState) {
+		changed, now.api = true, map[string]bool{}
+		for _, r := range world.APIReady() {
+			now.api[r.Machine] = r.Ready
+		}
+	}
+	for _, res := range watched {
+		if fresh(truth.InputOf(res.Plural)) {
+			objects := map[string][]api.Object{}
+			for plural, list := range now.objects { // any order: it is copied
+				objects[plural] = list
+			}
+			objects[res.Plural] = slices.Clone(world.Objects(res))
+			changed, now.objects = true, objects
+		}
+	}
+	w.seen = *changes
+	if now.since = w.run.Now(); changed {
+		w.states = append(w.states, &now)
+	}
+}
+
+// etcdText is what counts of etcd's state: not how far its log is.
+func etcdText(e *truth.Etcd) string {
+	var b strings.Builder
+	fmt.Fprint(&b, e.Leader, e.Quorum, e.ClusterID, e.Forgotten)
+	for _, m := range e.Members {
+		fmt.Fprint(&b, " ", m.Name, m.Machine, m.Up, m.Connected, m.Role, m.Alarm)
+	}
+	return b.String()
+}
+
+// at returns the state at a time.
+func (w *witness) at(t time.Duration) *state {
+	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > t })
+	return w.states[max(i-1, 0)]
+}
+
+// first returns when something holds for the first time from a time on; false: it does not until the end.
+func (w *witness) first(from time.Duration, holds func(*state) bool) (time.Duration, bool) {
+	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > from })
+	for i = max(i-1, 0); i < len(w.states); i++ {
+		if holds(w.states[i]) {
+			return max(w.states[i].since, from), true
+		}
+	}
+	return 0, false
+}
+
+// always reports whether something holds from one time to another.
+func (w *witness) always(from, to time.Duration, holds func(*state) bool) bool {
+	at, fails := w.first(from, func(s *state) bool { return !holds(s) })
+	return !fails || at > to
+}
+
+// requests returns how many requests of a probe were sent from one time to another while some failed, and how many did.
+func (w *witness) requests(probe string, from, to time.Duration) (sent, failed int) {
+	for i := range w.traffic {
+		for _, s := range w.traffic[i].Spells {
+			for j, second := range s.Seconds {
+				at := s.From + time.Duration(j)*time.Second
+				if w.traffic[i].Name == probe && at+time.Second > from && at < to {
+					sent, failed = sent+int(second.Sent), failed+int(second.Failed)
+				}
+			}
+		}
+	}
+	return sent, failed
+}
+
+// failing reports whether requests of a probe fail, and have failed for so long that users notice.
+func (w *witness) failing(probe string, at time.Duration) bool {
+	return slices.ContainsFunc(w.traffic, func(t runner.TrafficResult) bool {
+		return t.Name == probe && slices.ContainsFunc(t.Spells, func(s runner.Spell) bool {
+			return s.From < at-time.Second && s.To > at && s.Fails(at)
+		})
+	})
+}
+
+// node returns a Node as it stands in etcd; nil: there is none.
+func (s *state) node(name string) *corev1.Node {
+	for _, o := range s.objects["nodes"] {
+		if o.GetName() == name {
+			return o.(*corev1.Node)
+		}
+	}
+	return nil
+}
+
+// ready returns the state of a node's condition Ready; "": it has none, or there is no such node.
+func (s *state) ready(node string) string {
+	if n := s.node(node); n != nil {
+		for _, c := range n.Status.Conditions {
+			if c.Type == corev1.NodeReady {
+				return string(c.Status)
+			}
+		}
+	}
+	return ""
+}
+
+// pods returns the pods outside kube-system.
+func (s *state) pods() []*corev1.Pod {
+	var all []*corev1.Pod
+	for _, o := range s.objects["pods"] {
+		if o.GetNamespace() != "kube-system" {
+			all = append(all, o.(*corev1.Pod))
+		}
+	}
+	return all
+}
+
+// runs reports whether all containers of a pod really run, on a machine that works.
+func (s *state) runs(pod *corev1.Pod) bool {
+	m := s.machines[pod.Spec.NodeName]
+	running := 0
+	for _, c := range m.Containers {
+		if c.Pod == pod.Name && c.Namespace == pod.Namespace && c.Running {
+			running++
+		}
+	}
+	return m.Up && running >= len(pod.Spec.Containers)
+}
+
+// isReady reports whether the API says that a pod can serve requests.
+func isReady(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// serves reports whether a pod can really serve requests: it runs, its kubelet last said that it is ready, and others
+// reach its machine.
+func (s *state) serves(pod *corev1.Pod) bool {
+	node := pod.Spec.NodeName
+	return s.runs(pod) && (isReady(pod) || s.ready(node) == "Unknown") && !s.has(node, "cut off from every") &&
+		!s.has(node, "stands still")
+}
+
+// missing lists the workloads that have fewer working pods than they should, and other pods that do not work.
+func (s *state) missing(works func(*corev1.Pod) bool) []string {
+	serving, there, pods := map[string]int{}, map[string]int{}, s.pods()
+	var all []string
+	for _, p := range pods {
+		owner := s.workloadOf(p)
+		if p.DeletionTimestamp == nil {
+			there[owner]++
+		}
+		switch {
+		case p.DeletionTimestamp != nil || !works(p):
+			if owner == "" && p.DeletionTimestamp == nil && p.Status.Phase != corev1.PodSucceeded {
+				all = append(all, p.Name+" is down")
+			}
+		default:
+			serving[owner]++
+		}
+	}
+	for _, plural := range []string{"deployments", "statefulsets", "daemonsets"} {
+		for _, o := range s.objects[plural] {
+			wanted := wantedBy(o)
+			if plural == "daemonsets" { // its status does not count those on lost nodes
+				wanted = max(wanted, there[o.GetName()])
+			}
+			if o.GetNamespace() != "kube-system" && serving[o.GetName()] < wanted {
+				all = append(all, fmt.Sprintf("%s has %d of %d pods", o.GetName(), serving[o.GetName()], wanted))
+			}
+		}
+	}
+	return all
+}
+
+func wantedBy(workload api.Object) int {
+	switch o := workload.(type) {
+	case *appsv1.Deployment:
+		return int(*o.Spec.Replicas)
+	case *appsv1.StatefulSet:
+		return int(*o.Spec.Replicas)
+	case *appsv1.DaemonSet:
+		return int(o.Status.DesiredNumberScheduled)
+	}
+	return 0
+}
+
+// workloadOf returns the name of a pod's workload; "": it has none.
+func (s *state) workloadOf(p *corev1.Pod) string {
+	if len(p.OwnerReferences) == 0 {
+		return ""
+	}
+	owner := p.OwnerReferences[0]
+	for _, o := range s.objects["replicasets"] {
+		if o.GetUID() == owner.UID && len(o.GetOwnerReferences()) > 0 {
+			return o.GetOwnerReferences()[0].Name
+		}
+	}
+	return owner.Name
+}
+
+// has reports whether a machine has a fault that begins so.
+func (s *state) has(machine, fault string) bool {
+	fault = strings.NewReplacer("paused machine", "stands still").Replace(fault)
+	return slices.ContainsFunc(s.machines[machine].Wrong, func(w string) bool { return strings.HasPrefix(w, fault) })
+}
+
+// troubled reports whether something is wrong with a node or its machine.
+func (s *state) troubled(node string) bool {
+	m := s.machines[node]
+	return node != "" && (!m.Up || len(m.Wrong) > 0 || s.ready(node) != "True")
+}
+
+// works reports whether the API takes writes.
+func (s *state) works() bool {
+	return s.etcd.Quorum && s.etcd.Leader != "" && slices.Contains(slices.Collect(maps.Values(s.api)), true)
+}
+
+// slow reports whether etcd may answer so late that a single request fails while all is ready: health checks of load
+// balancers, and renewals of locks.
+func (s *state) slow() bool {
+	return slices.ContainsFunc(s.etcd.Members, func(m truth.Member) bool { return s.has(m.Machine, "slow disk") })
+}
+
+// led reports whether an instance of a component leads on a machine that works.
+func (s *state) led(component string) bool {
+	return slices.ContainsFunc(s.leaders[component], func(name string) bool {
+		return s.machines[name].Up && !s.has(name, "stands still") && !s.has(name, "paused "+component) &&
+			!s.has(name, "cut off from every")
+	})
+}
+
+// named returns the pods that a short name means: web-..nn7g9.
+func (s *state) named(name string) []*corev1.Pod {
+	begin, end, short := strings.Cut(name, "..")
+	return slices.DeleteFunc(s.pods(), func(p *corev1.Pod) bool {
+		return p.Name != name && !(short && strings.HasPrefix(p.Name, begin) && strings.HasSuffix(p.Name, end))
+	})
+}
+
+// running reports whether a process runs, such as the scheduler on cp-2, or all containers of a pod.
+func (s *state) running(name string) bool {
+	if process, machine, ok := strings.Cut(name, " on "); ok {
+		return slices.ContainsFunc(s.machines[machine].Processes, func(p string) bool {
+			return p == process || p == componentOf(process)
+		})
+	}
+	return slices.ContainsFunc(s.named(name), s.runs)
+}
+
+// member returns the etcd member on a machine.
+func (s *state) member(machine string) truth.Member {
+	for _, m := range s.etcd.Members {
+		if m.Machine == machine || m.Name == machine {
+			return m
+		}
+	}
+	return truth.Member{}
+}
+
+// voters returns how many voting members of etcd run, and how many there are.
+func (s *state) voters() (up, all int) {
+	for _, m := range s.etcd.Members {
+		if m.Role != "learner" {
+			if all++; m.Up && !s.has(m.Machine, "stands still") && !s.has(m.Machine, "paused etcd") {
+				up++
+			}
+		}
+	}
+	return up, all
+}
+
+// connected returns how many members of etcd work.
+func (s *state) connected() (n int) {
+	for _, m := range s.etcd.Members {
+		if m.Connected {
+			n++
+		}
+	}
+	return n
+}
+
+// troubles lists what is wrong in a cluster at a time.
+func (j *judge) troubles(at time.Duration) []string {
+	s := j.witness.at(at)
+	all := s.missing(s.serves)
+	for name, m := range s.machines { // any order: sorted
+		if !m.Up {
+			all = append(all, name+" is off")
+		}
+		for _, wrong := range m.Wrong {
+			all = append(all, name+": "+wrong)
+		}
+		for _, process := range []string{"kubelet", "containerd"} {
+			if s.node(name) != nil && m.Up && !slices.Contains(m.Processes, process) {
+				all = append(all, name+": no "+process)
+			}
+		}
+		if s.node(name) != nil && s.ready(name) != "True" {
+			all = append(all, name+" is NotReady")
+		}
+	}
+	for _, m := range s.etcd.Members {
+		if m.Machine != "" && !m.Connected || m.Alarm != "" { // else nobody has started it yet
+			all = append(all, "etcd on "+m.Machine+" does not work")
+		}
+	}
+	for machine, ready := range s.api { // any order: sorted
+		if !ready {
+			all = append(all, "the API server on "+machine+" is not ready")
+		}
+	}
+	for component := range s.leaders { // any order: sorted
+		if !s.led(component) {
+			all = append(all, "no "+component+" leads")
+		}
+	}
+	for _, t := range j.traffic {
+		if j.failing(t.Name, at) {
+			all = append(all, "requests of "+t.Name+" fail")
+		}
+	}
+	slices.Sort(all)
+	return all
+}

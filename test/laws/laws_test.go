@@ -1,0 +1,273 @@
+// Package ksim_test holds the laws of the source: what docs/architecture.md promises and a compiler does not see.
+// TestLaws checks every file; TestLawsCatchViolations shows each law the sin that it is for.
+// One package alone:  go test . -run 'TestLaws/sim/raft$'
+package laws_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sort"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/tools/go/packages"
+)
+
+const module = "ksim"
+
+const kubeletTypes = "sim/node/kubelet/configfile/v1beta1/types.go"
+
+// exceptions are the places that may break a law, each with its reason: a ratchet. One that is not needed must go.
+var exceptions = []exception{
+	{"sim/kernel.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
+	{"sim/proc.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
+	{"sim/gateway/kubeapi/streams/forward.go", "virtual-time", "net/http", 0, "it reads and writes messages in memory"},
+	{"sim/userland/coreutils/endless.go", "no-concurrency", "a channel", 0, "an interface of awk and jq; nothing is sent"},
+	{"sim/controlplane/apiserver/patch.go", "no-mutable-state", "AccumulatedCopySizeLimit", 0,
+		"the patch library has its limit in a variable; it is set once, before anything runs"},
+	{"sim/api/codec_after.go", "virtual-time", "unsafe", 0, "finds that a struct is a shallow copy of another"},
+	{"sim/raft/library.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
+	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys as strings, values by their first byte; they never change"},
+	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
+	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
+	{"internal/ui/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
+}
+
+type exception struct {
+	path   string // of a file, or of a package for laws about packages
+	law    string
+	what   string // found in what is excused; "" for all of it
+	max    int    // for limits: it may not grow beyond this
+	reason string
+}
+
+// source is one Go file with what the laws look at.
+type source struct {
+	path  string // from the project's root
+	fset  *token.FileSet
+	file  *ast.File
+	info  *types.Info
+	lines []string
+}
+
+type finding struct {
+	line int
+	size int // of what exceeds a limit
+	what string
+}
+
+type law struct {
+	name  string
+	under []string // the trees it holds in; none: everywhere
+	tests bool     // holds in test files too
+	check func(*source) []finding
+}
+
+// virtual is where only virtual time exists.
+var virtual = []string{"sim", "internal/scenario", "internal/teach/drill", "internal/teach/learn",
+	"internal/teach/proof", "internal/teach/shrink", "internal/plan/experiment", "internal/plan/outage",
+	"internal/plan/whatif"}
+
+var laws = []law{
+	{"imports", nil, false, checkImports},
+	{"virtual-time", virtual, false, checkBannedCalls},
+	{"no-concurrency", virtual, false, checkConcurrency},
+	{"no-mutable-state", virtual, false, checkPackageState},
+	{"floats", []string{"sim"}, false, checkFloats},
+	{"map-order", nil, false, checkMapOrder},
+	{"leftovers", nil, true, checkLeftovers},
+	{"messages", []string{"cmd", "internal/report", "internal/live", "internal/ui"}, false, checkMessages},
+}
+
+func TestLaws(t *testing.T) {
+	t.Chdir("../..")
+	sources := load(t)
+	used := map[int]bool{}
+	byPackage := map[string][]*source{}
+	for _, s := range sources {
+		dir := filepath.ToSlash(filepath.Dir(s.path))
+		byPackage[dir] = append(byPackage[dir], s)
+	}
+	dirs := make([]string, 0, len(byPackage))
+	for dir := range byPackage { // any order: sorted below
+		dirs = append(dirs, dir)
+	}
+	sort.Strings(dirs)
+	for _, dir := range dirs {
+		t.Run(dir, func(t *testing.T) {
+			for _, s := range byPackage[dir] {
+				for _, l := range laws {
+					for _, f := range s.findings(l) {
+						if !excused(s.path, l.name, f, used) {
+							t.Errorf("%s:%d: %s: %s", s.path, f.line, l.name, f.what)
+						}
+					}
+				}
+			}
+		})
+	}
+	for i, e := range exceptions {
+		if !used[i] && !testing.Short() {
+			t.Errorf("exception %s of %s is not needed any more: remove it", e.law, e.path)
+		}
+	}
+}
+
+func excused(path, law string, f finding, used map[int]bool) bool {
+	for i, e := range exceptions {
+		if e.path == path && e.law == law && strings.Contains(f.what, e.what) {
+			used[i] = true
+			return e.max == 0 || f.size <= e.max
+		}
+	}
+	return false
+}
+
+func (s *source) findings(l law) []finding {
+	if strings.HasSuffix(s.path, "_test.go") && !l.tests {
+		return nil
+	}
+	in := len(l.under) == 0
+	for _, tree := range l.under {
+		in = in || strings.HasPrefix(s.path, tree+"/")
+	}
+	if !in {
+		return nil
+	}
+	return l.check(s)
+}
+
+// load parses and type-checks the project (test files are only parsed). Types of the libraries come from export data.
+func load(t *testing.T) []*source {
+	t.Helper()
+	config := &packages.Config{
+		Mode: packages.NeedName | packages.NeedFiles | packages.NeedSyntax | packages.NeedTypes |
+			packages.NeedTypesInfo | packages.NeedImports,
+		Fset: token.NewFileSet(),
+	}
+	loaded, err := packages.Load(config, "./...")
+	require.NoError(t, err)
+	var sources []*source
+	for _, p := range loaded {
+		for _, e := range p.Errors {
+			if !strings.Contains(e.Msg, "no non-test Go files") {
+				t.Errorf("%s", e)
+			}
+		}
+		for _, file := range p.Syntax {
+			path := config.Fset.File(file.Pos()).Name()
+			sources = append(sources, newSource(t, path, config.Fset, file, p.TypesInfo))
+		}
+	}
+	var tests []string
+	require.NoError(t, filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if d.IsDir() && (d.Name() == ".git" || d.Name() == "testdata") {
+			return filepath.SkipDir
+		}
+		if strings.HasSuffix(path, "_test.go") {
+			tests = append(tests, path)
+		}
+		return err
+	}))
+	for _, path := range tests {
+		file, err := parser.ParseFile(config.Fset, path, nil, parser.ParseComments)
+		require.NoError(t, err)
+		sources = append(sources, newSource(t, path, config.Fset, file, &types.Info{}))
+	}
+	slices.SortFunc(sources, func(a, b *source) int { return strings.Compare(a.path, b.path) })
+	return slices.DeleteFunc(sources, func(s *source) bool { return s.path == "deps.go" })
+}
+
+func newSource(t *testing.T, path string, fset *token.FileSet, file *ast.File, info *types.Info) *source {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	if filepath.IsAbs(path) {
+		root, err := os.Getwd()
+		require.NoError(t, err)
+		path, err = filepath.Rel(root, path)
+		require.NoError(t, err)
+	}
+	s := &source{path: filepath.ToSlash(path), fset: fset, file: file, info: info}
+	s.lines = strings.Split(string(text), "\n")
+	return s
+}
+
+func (s *source) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }
+
+// says reports whether the node's line, or the one above it, holds a comment that starts with the waiver and a reason.
+func (s *source) says(n ast.Node, waiver string) bool {
+	line := s.line(n)
+	for _, i := range []int{line - 1, line - 2} {
+		if i < 0 || i >= len(s.lines) {
+			continue
+		}
+		_, after, found := strings.Cut(s.lines[i], "// "+waiver+": ")
+		if found && strings.TrimSpace(after) != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// packageOf returns the import path that an identifier stands for, "" when it is not a package.
+func (s *source) packageOf(e ast.Expr) string {
+	id, ok := e.(*ast.Ident)
+	if !ok {
+		return ""
+	}
+	if name, ok := s.info.Uses[id].(*types.PkgName); ok {
+		return name.Imported().Path()
+	}
+	return ""
+}
+
+// layers, lowest first: a package may import what stands on a line above its own, or beside it.
+var layers = []string{
+	"sim", "sim/hardware", "sim/userland", "sim/api", "sim/raft", "sim/controlplane", "sim/node", "sim/lb",
+	"sim/cluster", "sim/shell", "sim/gateway",
+	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/report",
+	"internal/plan/review", "internal/live", "internal/ui/cli", "internal/teach/grading", "internal/ui",
+	"simtest", "cmd",
+}
+
+// apart names pairs that stand one above the other and still may not meet: the package, what it must not know, and why.
+var apart = [][3]string{
+	{"sim/raft", "sim/api", "etcd knows keys and bytes, nothing of Kubernetes"},
+	{"sim/raft", "k8s.io/", "etcd knows keys and bytes, nothing of Kubernetes"},
+	{"sim/hardware", "k8s.io/", "machines know nothing of Kubernetes"},
+	{"sim/controlplane/controllers", "sim/raft", "only the API server talks to etcd"},
+	{"sim/controlplane/scheduler", "sim/raft", "only the API server talks to etcd"},
+	{"sim/controlplane/controllers", "sim/controlplane/scheduler", "they meet through the API only"},
+	{"sim/controlplane/controllers", "sim/controlplane/apiserver", "they meet through the network only"},
+	{"sim/controlplane/scheduler", "sim/controlplane/apiserver", "they meet through the network only"},
+	{"sim/controlplane/scheduler", "sim/controlplane/controllers", "they meet through the API only"},
+	{"sim/controlplane/apiserver", "sim/controlplane/controllers", "it is told by requests only"},
+	{"sim/node/kubelet", "sim/raft", "only the API server talks to etcd"},
+	{"sim", "github.com/spf13/cobra", "the simulator has no command line"},
+	{"sim", "github.com/gdamore/tcell", "the simulator has no screen"},
+	{"internal/scenario", "github.com/spf13/cobra", "use it without a command line"},
+	{"internal/ui/cockpit", "github.com/gdamore/tcell", "screen.go alone knows the terminal"},
+	{"internal/report/story", "github.com/spf13/cobra", "reports work without a command line"},
+	{"", "k8s.io/client-go/informers", "they own goroutines and wall time"},
+	{"", "k8s.io/client-go/tools", "its informers and elections own goroutines and wall time"},
+	{"", "k8s.io/client-go/util/workqueue", "it owns goroutines and wall time"},
+}
+
+// layerOf returns the index of the most specific layer that holds a package, or -1.
+func layerOf(dir string) int {
+	found := -1
+	for i, layer := range layers {
+		inside := dir == layer || layer != "sim" && strings.HasPrefix(dir, layer+"/")
+		if inside && (found < 0 || len(layer) > len(layers[found])) {
+			found = i
+		}
+	}
+	return found
+}

@@ -1,0 +1,225 @@
+package scenarios_test
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// accuracyHead is the beginning of docs/accuracy.md; %d: runs of ksim.
+const accuracyHead = `<!-- written by go test ./test/scenarios -run Accuracy -update, from testdata/measured.yaml -->
+# How accurate ksim is
+
+Real Kubernetes programs were made to fail, and what they did was recorded. ksim plays the same failures in its tests.
+This page puts the times side by side, and begins with what does not agree. Times are counted from the failure. ksim's
+are the least and the most of %d runs with different seeds.
+
+Most failures were recorded only once, and all of them on one machine. [How it was measured](#how-it-was-measured) says
+what was real. The scripts that made the recordings are not part of this project. To repeat a recording, use the
+commands below on a cluster of your own. [Another page](latency.md#measured-and-simulated) compares the times of
+requests and elections with distant zones and slow disks.
+`
+
+const differsHead = `
+## Where ksim differs
+
+Here what was measured lies outside of what ksim shows, or most of its range does. The largest differences come first.
+Those below 0.1 s or 1 % are left out, because the measurements are not more precise.
+
+| failure | | real programs | ksim |
+|---|---|---|---|
+`
+
+const openHead = `
+## Where too little was measured
+
+Here ksim's runs differ from each other by over a second more than the measurements do. So the real programs may vary as
+much as ksim says, or they may always do what they did in the few runs that were measured.
+
+| failure | | real programs | ksim |
+|---|---|---|---|
+`
+
+const neverHead = `
+## What has never been measured
+
+ksim follows the source code and the documentation here. Nobody has compared it with a real cluster.
+
+`
+
+// difference is a row of the page's first table.
+type difference struct {
+	apart float64
+	row   string
+}
+
+// page writes docs/accuracy.md.
+func (m *measured) page(t *testing.T, simulated map[string]extent) string {
+	t.Helper()
+	var open, all strings.Builder
+	var differ []difference
+	for _, r := range m.Recordings {
+		link := fmt.Sprintf("[%s](#%s)", r.Title, anchor(r.Title))
+		fmt.Fprintf(&all, "\n### %s\n\n", r.Title)
+		m.howTo(t, &all, &r)
+		all.WriteString("\n| | real programs | ksim |\n|---|---|---|\n")
+		for _, f := range r.Figures {
+			k, found := simulated[r.Scenario+"\t"+f.What]
+			require.True(t, found, "%s lacks %q: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What)
+			row := fmt.Sprintf("%s | %s | %s |\n", f.What, f.measured(), f.told(k))
+			fmt.Fprintf(&all, "| %s", row)
+			if f.differs(k) {
+				differ = append(differ, difference{f.apart(k), fmt.Sprintf("| %s | %s", link, row)})
+			} else if f.open(k) > 1 {
+				fmt.Fprintf(&open, "| %s | %s", link, row)
+			}
+		}
+	}
+	var page strings.Builder
+	fmt.Fprintf(&page, accuracyHead, simulatedRuns)
+	page.WriteString(differsHead)
+	slices.SortStableFunc(differ, func(a, b difference) int { return cmp.Compare(b.apart, a.apart) })
+	for _, d := range differ {
+		page.WriteString(d.row)
+	}
+	page.WriteString(m.notKept(simulated))
+	page.WriteString(m.outputs(t) + openHead + open.String() + neverHead)
+	for _, never := range m.Never {
+		fmt.Fprintf(&page, "- %s\n", never)
+	}
+	page.WriteString("\n## All measurements\n" + all.String())
+	m.rest(&page)
+	return page.String()
+}
+
+// notKept lists the expectations of recordings that some of ksim's runs do not keep.
+func (m *measured) notKept(simulated map[string]extent) string {
+	text := ""
+	for _, r := range m.Recordings {
+		for _, name := range slices.Sorted(maps.Keys(simulated)) {
+			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+notKept); found {
+				runs := simulated[name]
+				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, anchor(r.Title), expectation, runs.least, runs.most)
+			}
+		}
+	}
+	if text == "" {
+		return ""
+	}
+	return "\nSome of ksim's runs do not even keep what its own tests expect after these failures:\n\n" +
+		"| failure | expectation | runs |\n|---|---|---|\n" + text
+}
+
+// howTo says how a recording was made and how to repeat it.
+func (m *measured) howTo(t *testing.T, page *strings.Builder, r *measuredRecording) {
+	t.Helper()
+	known := slices.ContainsFunc(m.Setups, func(s setup) bool { return s.Name == r.Setup })
+	require.True(t, known, "%s: there is no setup %q", r.Scenario, r.Setup)
+	fmt.Fprintf(page, "- Measured in %s, with the setup [%s](#setup-%s)\n", r.Runs, r.Setup, anchor(r.Setup))
+	fmt.Fprintf(page, "- On a cluster of your own: %s\n", r.Repeat)
+	fmt.Fprintf(page, "- In ksim: `ksim run test/scenarios/testdata/truth/%s.yaml --runs %d`\n", r.Scenario, simulatedRuns)
+	if r.Note != "" {
+		fmt.Fprintf(page, "- %s\n", r.Note)
+	}
+}
+
+// rest tells of recordings without times, of finer figures, and of the setups.
+func (m *measured) rest(page *strings.Builder) {
+	page.WriteString("\n### Without times\n\nThese were recorded, too, and ksim's tests play them:\n\n")
+	for _, r := range m.Alike {
+		fmt.Fprintf(page, "- %s (`test/scenarios/testdata/truth/%s.yaml`)\n", r.What, r.Scenario)
+	}
+	page.WriteString("\nThe same recordings have finer figures, such as when haproxy notices a dead API server.\n" +
+		"`sim/cluster/testdata/truth.tsv` lists them with what was measured, and with the limits of ksim's tests.\n" +
+		"`go test ./sim/cluster -run Timeline -v` prints what ksim comes to.\n\n## How it was measured\n")
+	for _, s := range m.Setups {
+		fmt.Fprintf(page, "\n### Setup: %s\n\n%s. %s\n", s.Name, s.Programs, s.How)
+	}
+}
+
+// outputs says how many of the commands that were typed print what they did there.
+func (m *measured) outputs(t *testing.T) string {
+	t.Helper()
+	text := "\nOf the commands whose output was recorded, these print something else in ksim, apart from names,\n" +
+		"ages, addresses and IDs. " +
+		"[Another page](fidelity.md#recorded-outputs-that-differ-here) says what they print.\n\n" +
+		"| | other output | recorded | to see the differences |\n|---|---|---|---|\n"
+	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
+		all, equal := 0, 0
+		for _, c := range r.read(t) {
+			if c.said != "" && !r.apart.MatchString(c.command) {
+				all++
+			}
+		}
+		for _, n := range r.reached { // any order: it is a sum
+			equal += n
+		}
+		text += fmt.Sprintf("| %s | %d | %d | `go test ./test/scenarios -v -run RecordedCommands/%s$ -recorded all` |\n",
+			r.about, all-equal, all, strings.TrimPrefix(r.dir, "testdata/recorded/"))
+	}
+	const etcdctl = "../../sim/shell/etcdctl/"
+	source, err := os.ReadFile(etcdctl + "recorded_test.go")
+	require.NoError(t, err)
+	equal := regexp.MustCompile(`(?m)^const reached = (\d+)$`).FindSubmatch(source)
+	require.NotNil(t, equal)
+	n, err := strconv.Atoi(string(equal[1]))
+	require.NoError(t, err)
+	outputs, err := filepath.Glob(etcdctl + "testdata/recorded/*.txt")
+	require.NoError(t, err)
+	return text + fmt.Sprintf("| etcdctl and etcdutl v3.6 with three members | %d | %d | "+
+		"`go test ./sim/shell/etcdctl -v -recorded all` |\n", len(outputs)-n, len(outputs))
+}
+
+// anchor is the name by which a link finds a heading.
+func anchor(heading string) string {
+	var name strings.Builder
+	for _, r := range strings.ToLower(heading) {
+		switch {
+		case r == ' ':
+			name.WriteByte('-')
+		case r == '-' || r >= 'a' && r <= 'z' || r >= '0' && r <= '9':
+			name.WriteRune(r)
+		}
+	}
+	return name.String()
+}
+
+// measured is the figure's cell for the real programs.
+func (f *figure) measured() string {
+	text := f.told(extent{f.Real[0], f.Real[len(f.Real)-1]})
+	if f.N > 1 {
+		text += fmt.Sprintf(" (%d times)", f.N)
+	}
+	return text
+}
+
+// told writes a range: 43.1 to 53 s.
+func (f *figure) told(k extent) string {
+	text := short(k.least)
+	if most := short(k.most); most != text {
+		text += " to " + most
+	}
+	if f.counts() {
+		return text
+	}
+	return text + " s"
+}
+
+// short writes a number with as many digits as say something.
+func short(value float64) string {
+	digits := 10.0
+	if value < 10 {
+		digits = 100
+	}
+	return strconv.FormatFloat(math.Round(value*digits)/digits, 'f', -1, 64)
+}

@@ -1,0 +1,276 @@
+package scenarios_test
+
+import (
+	"bytes"
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"ksim/internal/scenario/runner"
+)
+
+var update = flag.Bool("update", false, "with -run Accuracy, play all recordings and write docs/accuracy.md anew")
+
+const (
+	measuredFile  = "testdata/measured.yaml"
+	simulatedFile = "testdata/simulated.tsv"
+	accuracyPage  = "../../docs/accuracy.md"
+	// simulatedRuns is how many runs, with the seeds from 1 on, the page says what ksim does in.
+	simulatedRuns = 20
+	// precise is how well the real programs' times are known, in seconds; likewise as a part of the time.
+	precise, partly = 0.1, 0.01
+)
+
+// measured is testdata/measured.yaml, whose head says what the fields are.
+type measured struct {
+	Setups     []setup
+	Recordings []measuredRecording
+	Alike      []struct{ Scenario, What string }
+	Never      []string
+}
+
+type setup struct{ Name, Programs, How string }
+
+type measuredRecording struct {
+	Scenario, Title, Setup, Runs, Repeat, Note string
+	Figures                                    []figure
+}
+
+type figure struct {
+	What                                string
+	Real                                []float64
+	N                                   int
+	Expect, Took, Outage, Failed, Since string
+	Evicted                             bool
+}
+
+// extent is what a figure came to in several runs.
+type extent struct{ least, most float64 }
+
+func readMeasured(t *testing.T) *measured {
+	t.Helper()
+	text, err := os.ReadFile(measuredFile)
+	require.NoError(t, err)
+	m, decoder := &measured{}, yaml.NewDecoder(bytes.NewReader(text))
+	decoder.KnownFields(true)
+	require.NoError(t, decoder.Decode(m))
+	return m
+}
+
+// in returns what the figure is in a run. A run that did not go as its expectations say may lack it.
+func (f *figure) in(t *testing.T, r *runner.Result) (value float64, found bool) {
+	t.Helper()
+	switch {
+	case f.Took != "":
+		step := f.step(t, r, f.Took)
+		return (step.Ended - step.T).Seconds(), true
+	case f.Outage != "" || f.Failed != "":
+		for _, probe := range r.Traffic {
+			if probe.Name == f.Outage {
+				return probe.LongestOutage.Seconds(), true
+			}
+			if probe.Name == f.Failed {
+				return float64(probe.Failed), true
+			}
+		}
+	case f.Evicted:
+		n := 0
+		for _, e := range r.Events {
+			if e.Reason == "TaintManagerEviction" && strings.HasPrefix(e.Message, "Marking for deletion") {
+				n++
+			}
+		}
+		return float64(n), true
+	case f.Expect != "":
+		if at, found := becameTrue(r, f.Expect); found {
+			return at - f.from(t, r), true
+		}
+	}
+	require.NotEmpty(t, failures(r), "%s has no such figure: %s", r.Scenario, f.What)
+	return 0, false
+}
+
+// from is the moment that a figure is counted from: of a step, or of an expectation.
+func (f *figure) from(t *testing.T, r *runner.Result) float64 {
+	if at, found := becameTrue(r, f.Since); f.Since != "" && found {
+		return at
+	}
+	return f.step(t, r, f.Since).T.Seconds()
+}
+
+func becameTrue(r *runner.Result, name string) (float64, bool) {
+	i := slices.IndexFunc(r.Expectations, func(e runner.ExpectationResult) bool {
+		return e.Becoming && strings.HasPrefix(e.Name, name)
+	})
+	if i < 0 {
+		return 0, false
+	}
+	return r.Expectations[i].T.Seconds(), true
+}
+
+func (f *figure) step(t *testing.T, r *runner.Result, name string) *runner.StepResult {
+	t.Helper()
+	i := slices.IndexFunc(r.Steps, func(s runner.StepResult) bool { return strings.HasPrefix(s.Name, name) })
+	require.GreaterOrEqual(t, i, 0, "%s has no step %q", r.Scenario, name)
+	return &r.Steps[i]
+}
+
+// differs reports whether the real programs did something else than ksim: one measurement lies outside of what ksim's
+// runs came to, or of several more than half of their range does.
+func (f *figure) differs(k extent) bool {
+	least, most := f.Real[0], f.Real[len(f.Real)-1]
+	unsure := f.unsure()
+	common := min(most, k.most+unsure) - max(least, k.least-unsure)
+	return common < (most-least)/2
+}
+
+// unsure is how far the measurement may be wrong.
+func (f *figure) unsure() float64 {
+	if f.counts() {
+		return 0
+	}
+	return max(precise, partly*f.Real[0])
+}
+
+// counts reports whether the figure is a number, not a time.
+func (f *figure) counts() bool { return f.Evicted || f.Failed != "" }
+
+// apart is how far the measurements are from what ksim's runs came to, as a part of the figure.
+func (f *figure) apart(k extent) float64 {
+	least, most := f.Real[0], f.Real[len(f.Real)-1]
+	return max(k.least-most, least-k.most, 0) / max(least, 1)
+}
+
+// open is by how much more ksim's runs differ from each other than the measurements.
+func (f *figure) open(k extent) float64 {
+	return k.most - k.least - (f.Real[len(f.Real)-1] - f.Real[0])
+}
+
+// TestAccuracyPageSaysWhatWasRecorded: docs/accuracy.md is what testdata says of the real programs and of ksim, and
+// speaks of every recording that is played.
+func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
+	m := readMeasured(t)
+	files, err := filepath.Glob("testdata/truth/*.yaml")
+	require.NoError(t, err)
+	var played, told []string
+	for _, file := range files {
+		played = append(played, strings.TrimSuffix(filepath.Base(file), ".yaml"))
+	}
+	for _, r := range m.Recordings {
+		told = append(told, r.Scenario)
+	}
+	for _, r := range m.Alike {
+		told = append(told, r.Scenario)
+	}
+	assert.ElementsMatch(t, played, told, "each recording stands once in %s", measuredFile)
+	if *update {
+		simulateAll(t, m)
+	}
+	page := m.page(t, readSimulated(t))
+	if *update {
+		require.NoError(t, os.WriteFile(accuracyPage, []byte(page), 0o644))
+		return
+	}
+	text, err := os.ReadFile(accuracyPage)
+	require.NoError(t, err)
+	assert.True(t, page == string(text), "docs/accuracy.md is out of date: go test ./test/scenarios -run Accuracy -update")
+}
+
+// notKept begins the lines of testdata/simulated.tsv that name an expectation which some runs did not keep.
+const notKept = "not kept: "
+
+// simulateAll plays the recordings with many seeds and writes what their figures come to.
+func simulateAll(t *testing.T, m *measured) {
+	t.Helper()
+	lines := make([]string, len(m.Recordings))
+	var wait sync.WaitGroup
+	for i, recording := range m.Recordings {
+		wait.Go(func() { lines[i] = simulate(t, &recording) })
+	}
+	wait.Wait()
+	require.NoError(t, os.WriteFile(simulatedFile, []byte(strings.Join(lines, "")), 0o644))
+}
+
+// simulate returns the lines of one recording.
+func simulate(t *testing.T, recording *measuredRecording) string {
+	t.Helper()
+	figures, failed := map[string]extent{}, map[string]int{}
+	for seed := range uint64(simulatedRuns) {
+		result := playSeed(t, "testdata/truth/"+recording.Scenario+".yaml", seed+1)
+		for _, e := range result.Expectations {
+			if e.Verdict != runner.Pass {
+				failed[e.Name]++
+			}
+		}
+		for _, f := range recording.Figures {
+			if value, found := f.in(t, result); found {
+				so, any := figures[f.What]
+				if !any {
+					so = extent{value, value}
+				}
+				figures[f.What] = extent{min(so.least, value), max(so.most, value)}
+			}
+		}
+	}
+	text := ""
+	for _, f := range recording.Figures {
+		so := figures[f.What]
+		text += fmt.Sprintf("%s\t%s\t%.2f\t%.2f\n", recording.Scenario, f.What, so.least, so.most)
+	}
+	for _, name := range slices.Sorted(maps.Keys(failed)) {
+		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, notKept, name, failed[name], simulatedRuns)
+	}
+	return text
+}
+
+// readSimulated reads what the figures of each scenario came to, by the scenario's name and the figure's; for an
+// expectation that was not always kept, in how many runs of how many.
+func readSimulated(t *testing.T) map[string]extent {
+	t.Helper()
+	text, err := os.ReadFile(simulatedFile)
+	require.NoError(t, err)
+	all := map[string]extent{}
+	for line := range strings.Lines(string(text)) {
+		cells := strings.Split(strings.TrimSpace(line), "\t")
+		require.Len(t, cells, 4, line)
+		least, errLeast := strconv.ParseFloat(cells[2], 64)
+		most, errMost := strconv.ParseFloat(cells[3], 64)
+		require.NoError(t, cmp.Or(errLeast, errMost), line)
+		all[cells[0]+"\t"+cells[1]] = extent{least, most}
+	}
+	return all
+}
+
+// holdSimulated checks that a run is like those that docs/accuracy.md tells of: no figure is further outside their
+// range than half of it. So the page need not be written again when only luck has changed.
+func holdSimulated(t *testing.T, m *measured, all map[string]extent, r *runner.Result) {
+	t.Helper()
+	for _, recording := range m.Recordings {
+		if recording.Scenario != r.Scenario {
+			continue
+		}
+		for _, f := range recording.Figures {
+			was, found := all[r.Scenario+"\t"+f.What]
+			require.True(t, found, "%s lacks %s", simulatedFile, f.What)
+			aside := max((was.most-was.least)/2, 3*precise)
+			if f.counts() {
+				aside = max(aside, 3)
+			}
+			value, found := f.in(t, r)
+			assert.True(t, found && value >= was.least-aside && value <= was.most+aside, "%s: %s is %.2f now, and %.2f to %.2f"+
+				" on the page: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What, value, was.least, was.most)
+		}
+	}
+}

@@ -1,0 +1,329 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim/shell"
+)
+
+// These tests type the commands of widely copied course notes, mistakes included. docs/course-notes.md discusses them.
+// Each command either works, or fails as the real program does and gets one line of advice, which is then followed.
+// The one exception is a package version without its revision: that works, and gets advice all the same.
+
+// The longer commands of the notes, with the placeholders filled in.
+const (
+	notesSave            = "ETCDCTL_API=3 etcdctl snapshot save snapshot.db"
+	notesSaveWithKubeadm = "ETCDCTL_API=3 etcdctl --endpoints=https://[127.0.0.1]:2379 " +
+		"--cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt " +
+		"--key=/etc/kubernetes/pki/etcd/server.key snapshot save /tmp/snapshot-pre-boot.db. "
+	notesEtcCertificates = " --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key"
+	notesEndpoint        = "ETCDCTL_API=3 etcdctl --endpoint=https://127.0.0.1:2379 member list" + notesEtcCertificates
+	notesEndpoints       = "ETCDCTL_API=3 etcdctl --endpoints=https://127.0.0.1:2379 member list" + notesEtcCertificates
+	notesMembers         = "--initial-cluster master1:https://10.0.0.11:2380,master2=https://10.0.0.11:2380"
+
+	// The comments after the backslashes make three commands of these lines.
+	notesRestoreLine1 = "ETCDCTL_API=3 etcd snapshot restore snapshot.db \\\n" +
+		`--data-dir /var/lib/etcd-from-backup \ # path to the new data directory`
+	notesRestoreLine2 = notesMembers + ` \ # addresses of the masters`
+	notesRestoreLine3 = "--initial-cluster-token new-token   #   a new cluster token"
+
+	notesVariables = "export servercert=/etc/kubernetes/pki/etcd/server.crt\n" +
+		"export cacert=/etc/kubernetes/pki/etcd/ca.crt\nexport serverkey=/etc/kubernetes/pki/etcd/server.key\n\n" +
+		"# Initial cluster = master=https://172.17.0.20:2380\n# data-dir = /var/lib/etcd\n"
+	notesSecondRestore = "ETCDCTL_API=3 etcdctl --cacert=$cacert --key=$serverkey --cert=$servercert --name=master " +
+		"--data-dir /var/lib/etcd-new --initial-cluster=master=https://172.17.0.20:2380 " +
+		"--initial-advertise-peer-urls=https://172.17.0.20:2380 --initial-cluster-token=new-etcd-1 " +
+		"snapshot restore /tmp/snapshot-pre-boot.db"
+)
+
+// hangs stands for the exit status of a command that only Ctrl-C ends.
+const hangs = 130
+
+// withoutAdvice removes the suggested commands that ksim adds to a real program's standard error.
+func withoutAdvice(stderr string) string {
+	return regexp.MustCompile(`(?m)^ksim: .*; type: .*\n`).ReplaceAllString(stderr, "")
+}
+
+// student types commands on the machines of a cluster.
+type student struct {
+	t       *testing.T
+	run     *runner.Run
+	session *shell.Session
+}
+
+func newStudent(t *testing.T, cluster string) *student {
+	t.Helper()
+	run, err := runner.NewRun(parsePlayed(t, "notes.yaml", "ksim: 1\nname: notes\ncluster: {"+cluster+"}\n"), runner.Options{})
+	require.NoError(t, err)
+	t.Cleanup(run.Kernel.Close)
+	require.NoError(t, run.Prepare())
+	s := &student{t: t, run: run}
+	s.on("admin")
+	return s
+}
+
+// on continues in a new shell on a machine.
+func (s *student) on(machine string) { s.session = shell.NewSession(s.run.Cluster, machine) }
+
+// enter runs a command, and presses Ctrl-C after five minutes. It returns both streams and the lines of advice.
+func (s *student) enter(command string) (exit int, output string, advice []string) {
+	s.t.Helper()
+	kernel := s.run.Kernel
+	var result *shell.Result
+	kernel.Outside(func() {
+		s.session.Run(command).Then(s.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
+	})
+	deadline := kernel.Now().Add(5 * time.Minute)
+	for result == nil {
+		_, err := kernel.Step()
+		require.NoError(s.t, err)
+		if kernel.Now() > deadline {
+			kernel.Outside(s.session.Interrupt)
+		}
+	}
+	advice = regexp.MustCompile(`(?m)^ksim: .*`).FindAllString(result.Stderr, -1)
+	s.t.Logf("$ %s\nexit status %d %s", command, result.Exit, strings.Join(advice, "\n"))
+	return result.Exit, result.Stdout + result.Stderr, advice
+}
+
+// works requires that a command succeeds without advice, and returns its output.
+func (s *student) works(command string) string {
+	s.t.Helper()
+	exit, output, advice := s.enter(command)
+	require.Zero(s.t, exit, output)
+	require.Empty(s.t, advice)
+	return output
+}
+
+// advised requires an exit status, a text of the real program and one line of advice. It returns the advised command.
+func (s *student) advised(command string, wantExit int, wantText string) string {
+	s.t.Helper()
+	exit, output, advice := s.enter(command)
+	require.Equal(s.t, wantExit, exit, output)
+	require.Contains(s.t, output, wantText)
+	require.Len(s.t, advice, 1, output)
+	_, instead, _ := strings.Cut(advice[0], "; type: ")
+	return instead
+}
+
+// follows is like advised, and then requires that the advised command works. It returns the output of that.
+func (s *student) follows(command string, wantExit int, wantText string) string {
+	s.t.Helper()
+	instead := s.advised(command, wantExit, wantText)
+	require.NotEmpty(s.t, instead, "the advice names no command")
+	return s.works(instead)
+}
+
+func (s *student) countsKubelets(version string, want int) {
+	s.t.Helper()
+	nodes := s.works("sleep 30; kubectl get nodes")
+	require.Len(s.t, regexp.MustCompile(`(?m) Ready .* `+version+`$`).FindAllString(nodes, -1), want, nodes)
+}
+
+func TestCourseNotesUpgradeTheirOwnRelease(t *testing.T) {
+	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 2, addons: true")
+	s.on("worker-1")
+	s.advised("kubeadm upgrade node config --kubelet-version 1.13.0", 1, `configmaps "kubelet-config-1.13" not found`)
+
+	s.on("cp-1")
+	s.follows("apt-get upgrade -y kubeadm=1.13.0", 0, "a real apt would refuse this")
+	s.works("kubeadm upgrade apply v1.13.0")
+	s.follows("apt-get upgrade -y kubelet=1.13.0", 0, "Setting up kubelet (1.13.0-00)")
+	s.works("systemctl restart kubelet")
+	s.works("kubectl cordon worker-1")
+	s.follows("kubectl drain worker-1", 1, "DaemonSet-managed pods (use --ignore-daemonsets to ignore)")
+
+	s.on("worker-1")
+	s.follows("apt-get upgrade -y kubeadm=1.13.0", 0, "1 upgraded")
+	s.follows("apt-get upgrade -y kubelet=1.13.0", 0, "1 upgraded")
+	s.works("kubeadm upgrade node config --kubelet-version 1.13.0")
+	s.follows("kubeadm upgrade node", 1, "invalid subcommand")
+	s.works("systemctl restart kubelet")
+
+	s.on("admin")
+	s.works("kubectl uncordon worker-1")
+	s.countsKubelets("v1.13.0", 2)
+}
+
+func TestCourseNotesUpgradeOnTheDefaultRelease(t *testing.T) {
+	s := newStudent(t, "topology: single, workers: 2, addons: true")
+	s.on("cp-1")
+	s.follows("apt-get upgrade -y kubeadm=1.13.0", 100, "E: Version '1.13.0' for 'kubeadm' was not found")
+	s.follows("kubeadm upgrade apply v1.13.0", 1, `Specified version to downgrade to "v1.13.0" is too low`)
+	s.follows("apt-get upgrade -y kubelet=1.13.0", 100, "E: Version '1.13.0' for 'kubelet' was not found")
+	s.works("systemctl restart kubelet")
+	s.works("kubectl cordon worker-1")
+	s.follows("kubectl drain worker-1", 1, "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)")
+
+	s.on("worker-1")
+	s.follows("kubeadm upgrade node config --kubelet-version 1.13.0", 1, "error: unknown flag: --kubelet-version\n")
+	s.follows("kubeadm upgrade node config", 1, `error: unknown command "config" for "kubeadm upgrade node"`+"\n")
+	s.works("systemctl restart kubelet")
+
+	s.on("admin")
+	s.works("kubectl uncordon worker-1")
+}
+
+func TestUpgradeAdviceFitsOtherVersionsAndHeldPackages(t *testing.T) {
+	s := newStudent(t, "kubernetes: v1.34, topology: single, workers: 1, addons: true")
+	s.on("cp-1")
+	s.works("apt-mark hold kubeadm kubelet kubectl")
+	require.Contains(t, s.follows("kubeadm upgrade apply v1.36.0", 1, "is too high"), `upgraded to "v1.35.0"`)
+	s.follows("apt-get install kubelet=1.35.0-00 kubectl=1.35.0-00", 100, "was not found")
+	s.works("systemctl restart kubelet")
+
+	s.on("worker-1")
+	s.follows("apt install kubelet=v1.35", 100, "was not found")
+	s.works("systemctl restart kubelet")
+
+	s.on("admin")
+	s.countsKubelets("v1.35.0", 2)
+}
+
+func TestAptGetUpgradeAlsoUpgradesPackagesThatAreNotNamed(t *testing.T) {
+	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 1")
+	s.on("cp-1")
+	s.follows("apt-get upgrade -y kubeadm=1.13.0-00", 0, "Setting up kubelet (1.28.")
+	require.Regexp(t, `kubeadm +1.13.0-00 .*\n.*kubectl +1.12.0-00 .*\n.*kubelet +1.12.0-00 `, s.works("dpkg -l"))
+
+	s.on("worker-1")
+	s.works("apt-mark hold kubelet kubectl")
+	require.Contains(t, s.works("apt-get upgrade -y kubeadm=1.13.0-00"), "1 upgraded")
+}
+
+func TestDrainAdviceNamesEveryMissingFlag(t *testing.T) {
+	s := newStudent(t, "topology: single, workers: 1, addons: true")
+	s.works(`kubectl run bare --image=nginx:1.28 --overrides='{"spec":{"volumes":[{"name":"v","emptyDir":{}}]}}'`)
+	s.works("sleep 10")
+	s.follows("kubectl drain worker-1", 1, "(use --delete-emptydir-data to override)")
+}
+
+func TestCourseNotesBackUpAndRestore(t *testing.T) {
+	for _, release := range []string{"v1.13", "default"} {
+		for _, install := range []string{"kubeadm", "systemd"} {
+			t.Run(release+"/"+install, func(t *testing.T) {
+				old := release == "v1.13"
+				cluster := "topology: single, workers: 1, install: " + install
+				if old {
+					cluster += ", kubernetes: v1.13"
+				}
+				s := newStudent(t, cluster)
+				s.on("cp-1")
+				s.works("kubectl create namespace before")
+				backUpAsInTheNotes(s, old, install == "systemd")
+				s.works("kubectl create namespace after")
+				restoreAsInTheNotes(s, old, install == "systemd")
+
+				namespaces := s.works("sleep 120; kubectl get namespaces")
+				require.Contains(t, namespaces, "before")
+				require.NotContains(t, namespaces, "after")
+			})
+		}
+	}
+}
+
+func backUpAsInTheNotes(s *student, old, systemd bool) {
+	s.works("kubectl get all --all-namespaces -o yaml > all-resources.yaml")
+	require.Contains(s.t, s.follows("etcd.service --data-dir", 127, "command not found"), "--data-dir=/var/lib/etcd")
+
+	if old {
+		s.follows(notesSave, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
+	} else {
+		s.follows(notesSave, hangs, "created temporary db file")
+	}
+
+	switch {
+	case systemd:
+		s.follows(notesSaveWithKubeadm, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
+	case old:
+		s.works(notesSaveWithKubeadm)
+	default:
+		s.follows(notesSaveWithKubeadm, hangs, "brackets")
+	}
+
+	s.follows(notesEndpoint, 1, "Error: unknown flag: --endpoint\n")
+	if systemd {
+		s.works(notesEndpoints)
+	} else {
+		s.follows(notesEndpoints, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
+	}
+}
+
+func restoreAsInTheNotes(s *student, old, systemd bool) {
+	const stop = "service kube-apiserver stop  #   before the restore"
+	if systemd {
+		s.works(stop)
+	} else {
+		s.follows(stop, 5, "Failed to stop kube-apiserver.service: Unit kube-apiserver.service not loaded.")
+	}
+	exit, _, _ := s.enter("sleep 90; kubectl get namespaces")
+	require.NotZero(s.t, exit, "the API server has stopped")
+
+	s.follows(notesRestoreLine1, 1, "is not a valid flag")
+	s.advised(notesRestoreLine2, 127, "bash: --initial-cluster: command not found")
+	s.advised(notesRestoreLine3, 127, "bash: --initial-cluster-token: command not found")
+
+	// With the right program and without the comments, the list of members is still wrong.
+	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + notesMembers
+	const noScheme = "URL scheme must be http, https, unix, or unixs: \n"
+	s.works(notesVariables)
+	if old {
+		s.follows("ETCDCTL_API=3 etcdctl"+members, 128, "Error:  "+noScheme)
+		s.follows(notesSecondRestore, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
+	} else {
+		s.follows("etcdutl"+members, 1, "Error: "+noScheme)
+		s.follows(notesSecondRestore, 1, "Error: unknown flag: --name")
+	}
+
+	// Each of the two restores is put to use on one kind of installation.
+	if systemd {
+		s.works("sed -i 's#--data-dir=/var/lib/etcd#--data-dir=/var/lib/etcd-from-backup " +
+			"--initial-cluster-token=new-token#' /etc/systemd/system/etcd.service")
+		s.works("systemctl daemon-reload")
+		s.works("service etcd restart")
+	} else {
+		s.works("sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-new#' /etc/kubernetes/manifests/etcd.yaml")
+		s.works("systemctl daemon-reload")
+		s.follows("service etcd restart", 5, "Failed to restart etcd.service: Unit etcd.service not found.")
+	}
+	s.follows("service kube-api-service restart", 5, "Unit kube-api-service.service not found.")
+}
+
+func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
+	s := newStudent(t, "kubernetes: v1.13, topology: single, workers: 1")
+	s.follows(notesSave, 2, "connection refused") // on a machine without etcd
+	s.follows("systemctl status apiserver", 4, "could not be found")
+	s.on("cp-1")
+	restore := s.advised("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")
+	s.follows("etcdctl snapshot save v2.db", 3, "No help topic for 'snapshot'")
+	s.works(restore)
+	s.follows("etcdutl snapshot restore v2.db --data-dir one", 127, "command not found")
+	s.follows("etcd snapshot save server.db", 1, "'snapshot' is not a valid flag")
+	s.follows("ETCDCTL_API=3 etcdctl --ca-cert /etc/kubernetes/pki/etcd/ca.crt endpoint health", 1, "unknown flag")
+	s.follows("systemctl restart kublet", 5, "not found")
+	s.works("export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt")
+	s.follows("etcdctl member list", 128, "no such file or directory")
+
+	exit, _, advice := s.enter("systemctl restart nginx")
+	require.Equal(t, 5, exit)
+	require.Empty(t, advice, "nothing in the cluster has a similar name")
+}
+
+func TestRestoreAdviceNamesAllMembers(t *testing.T) {
+	s := newStudent(t, "controlPlanes: 3, workers: 1")
+	s.on("cp-2")
+	s.follows(notesSave, hangs, "")
+	instead := s.advised("etcdctl snapshot restore snapshot.db", 0, "Manages etcd node snapshots")
+	require.Contains(t, instead, "--name=cp-2 ")
+	for member := 1; member <= 3; member++ {
+		require.Contains(t, instead, fmt.Sprintf("cp-%d=https://cp-%[1]d:2380", member))
+	}
+	s.works(instead)
+}

@@ -1,0 +1,77 @@
+package scenarios_test
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/thorough"
+)
+
+var fieldSeeds = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and TestPublicReports play")
+
+// Each file of testdata/field is the smallest input on which ksim was once wrong, with the right value among its
+// expectations and outputs. It must hold with any seed, and for each further set of parameters that a comment
+// `# also: name=value name=value` names.
+func TestFieldInputs(t *testing.T) { playFolder(t, "testdata/field", 6) }
+
+// Each file of testdata/reports replays a public report of docs/trials/reports.md, and expects what was reported. A
+// file with a comment `# differs: why` must fail, so that the page is corrected when ksim catches up.
+func TestPublicReports(t *testing.T) { playFolder(t, "testdata/reports", 10) }
+
+const differsComment = "\n# differs: "
+
+func TestThePageOfReportsSaysWhichDiffer(t *testing.T) {
+	page, err := os.ReadFile("../../docs/trials/reports.md")
+	require.NoError(t, err)
+	row := regexp.MustCompile(`(?m)^\| \[\d+\]\(\.\./\.\./test/scenarios/(.+?)\).*\| (.+) \|$`)
+	rows := row.FindAllStringSubmatch(string(page), -1)
+	require.Len(t, rows, 40)
+	for _, row := range rows {
+		text, err := os.ReadFile(row[1])
+		require.NoError(t, err)
+		require.Equal(t, strings.Contains(string(text), differsComment), row[2] != "as reported", row[1])
+	}
+}
+
+// playFolder plays the scenarios of a folder: one in so many, unless the tests play everything.
+func playFolder(t *testing.T, folder string, oneOf uint32) {
+	files, err := filepath.Glob(folder + "/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
+			thorough.OneOf(oneOf, t)
+			t.Parallel()
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			if strings.Contains(string(text), differsComment) {
+				require.NotEmpty(t, failures(playSeed(t, file, 0)), "it replays as reported now")
+				return
+			}
+			playRecorded(t, file, *fieldSeeds)
+			for line := range strings.Lines(string(text)) {
+				if params, ok := strings.CutPrefix(strings.TrimSpace(line), "# also: "); ok {
+					playRecorded(t, file, 1, paramsOf(t, params)...)
+				}
+			}
+		})
+	}
+}
+
+func paramsOf(t *testing.T, text string) []scenario.Param {
+	t.Helper()
+	var set []scenario.Param
+	for _, word := range strings.Fields(text) {
+		name, value, ok := strings.Cut(word, "=")
+		require.True(t, ok, "%q is no name=value", word)
+		set = append(set, scenario.Param{Name: name, Value: value})
+	}
+	return set
+}

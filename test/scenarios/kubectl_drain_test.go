@@ -1,0 +1,116 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// typed returns what each command says, first what goes to standard output, typed one after the other into a cluster of
+// that release with a DaemonSet and bare pods on worker-1. The random ends of names are X.
+func typed(t *testing.T, release string, commands ...string) []string {
+	t.Helper()
+	text := strings.Builder{}
+	fmt.Fprintf(&text, `ksim: 1
+name: typed
+cluster: {kubernetes: %s, topology: single, workers: 2}
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: DaemonSet
+    metadata: {name: agent}
+    spec:
+      selector: {matchLabels: {app: agent}}
+      template:
+        metadata: {labels: {app: agent}}
+        spec: {containers: [{name: c, image: agent}]}
+  - "{apiVersion: v1, kind: Pod, metadata: {name: bare}, spec: {nodeName: worker-1, containers: [{name: c, image: x}]}}"
+steps:
+`, release)
+	for i, command := range commands {
+		fmt.Fprintf(&text, "  - {name: s%d, after: 1s, exit: any, run: %q}\n", i, command)
+	}
+	s, err := scenario.Parse(scenario.Source{Name: "typed.yaml", Data: []byte(text.String())})
+	require.NoError(t, err)
+	_, result, err := runner.Play(s, runner.Options{Quiet: true})
+	require.NoError(t, err)
+	random := regexp.MustCompile(`agent-[a-z0-9]{5}\b`)
+	var said []string
+	for _, step := range result.Steps {
+		said = append(said, random.ReplaceAllString(step.Stdout+withoutAdvice(step.Stderr), "agent-X"))
+	}
+	require.Len(t, said, len(commands))
+	return said
+}
+
+func TestDrainSpeaksAsInItsRelease(t *testing.T) {
+	const unmanaged = "ods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet"
+	for release, says := range map[string][2]string{
+		"v1.13": {
+			"node/worker-1 cordoned\nerror: unable to drain node \"worker-1\", aborting command...\n\nThere are pending nodes " +
+				"to be drained:\n worker-1\nerror: DaemonSet-managed pods (use --ignore-daemonsets to ignore): agent-X; p" +
+				unmanaged + " (use --force to override): bare\n",
+			"node/worker-1 already cordoned\npod/bare evicted\nnode/worker-1 evicted\n" +
+				"WARNING: Ignoring DaemonSet-managed pods: agent-X; Deleting p" + unmanaged + ": bare\n",
+		},
+		"v1.19": {
+			"node/worker-1 cordoned\nerror: unable to drain node \"worker-1\", aborting command...\n\nThere are pending nodes " +
+				"to be drained:\n worker-1\ncannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): " +
+				"default/agent-X\ncannot delete P" + unmanaged + " (use --force to override): default/bare\n",
+			"node/worker-1 already cordoned\nevicting pod default/bare\npod/bare evicted\nnode/worker-1 evicted\n" +
+				"WARNING: ignoring DaemonSet-managed Pods: default/agent-X; deleting P" + unmanaged + ": default/bare\n",
+		},
+		"v1.32": {
+			"node/worker-1 cordoned\nerror: unable to drain node \"worker-1\" due to error: [cannot delete DaemonSet-managed " +
+				"Pods (use --ignore-daemonsets to ignore): default/agent-X, cannot delete cannot delete Pods that declare no " +
+				"controller (use --force to override): default/bare], continuing command...\nThere are pending nodes to be " +
+				"drained:\n worker-1\ncannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): " +
+				"default/agent-X\ncannot delete cannot delete Pods that declare no controller (use --force to override): " +
+				"default/bare\n",
+			"node/worker-1 already cordoned\nevicting pod default/bare\npod/bare evicted\nnode/worker-1 drained\n" +
+				"Warning: ignoring DaemonSet-managed Pods: default/agent-X; deleting Pods that declare no controller: " +
+				"default/bare\n",
+		},
+	} {
+		said := typed(t, release, "kubectl drain worker-1", "kubectl drain worker-1 --ignore-daemonsets --force")
+		require.Equal(t, says[:], said, release)
+	}
+}
+
+func TestFlagsOfDrainComeAndGo(t *testing.T) {
+	const unknown = "error: unknown flag: --%s\nSee 'kubectl drain --help' for usage.\n"
+	const old, now = "kubectl drain worker-2 --ignore-daemonsets --delete-local-data",
+		"kubectl drain worker-2 --ignore-daemonsets --delete-emptydir-data"
+	said := typed(t, "v1.19", old, now)
+	require.Contains(t, said[0], "node/worker-2 drained")
+	require.Equal(t, fmt.Sprintf(unknown, "delete-emptydir-data"), said[1])
+	said = typed(t, "v1.30", old, now)
+	require.Contains(t, said[0], "Flag --delete-local-data has been deprecated, This option is deprecated and will be "+
+		"deleted. Use --delete-emptydir-data.\n")
+	require.Contains(t, said[1], "node/worker-2 drained")
+	said = typed(t, "v1.31", old, now)
+	require.Equal(t, fmt.Sprintf(unknown, "delete-local-data"), said[0])
+	require.Contains(t, said[1], "node/worker-2 drained")
+}
+
+func TestSeveralNodesAreDrainedOneAfterTheOther(t *testing.T) {
+	said := typed(t, "v1.36", "kubectl drain worker-1 worker-2 --ignore-daemonsets",
+		"kubectl uncordon -l kubernetes.io/os=linux", "kubectl drain --selector kubernetes.io/hostname=worker-2 --ignore-daemonsets",
+		"kubectl drain worker-2 --selector a=b", "kubectl drain pod/bare")
+	require.Equal(t, "node/worker-1 cordoned\nnode/worker-2 cordoned\nnode/worker-2 drained\n"+
+		"error: unable to drain node \"worker-1\" due to error: cannot delete Pods that declare no controller (use --force to "+
+		"override): default/bare, continuing command...\nWarning: ignoring DaemonSet-managed Pods: default/agent-X\nThere are "+
+		"pending nodes to be drained:\n worker-1\ncannot delete Pods that declare no controller (use --force to "+
+		"override): default/bare\n", said[0])
+	require.Equal(t, "node/cp-1 already uncordoned\nnode/worker-1 uncordoned\nnode/worker-2 uncordoned\n", said[1])
+	require.Contains(t, said[2], "node/worker-2 drained\n")
+	require.Equal(t, "error: cannot specify both a node name and a --selector option\n"+
+		"See 'kubectl drain -h' for help and examples\n", said[3])
+	require.Equal(t, "error: expected resource of type node, got \"/v1, Resource=pods\"\n", said[4])
+}

@@ -1,0 +1,27 @@
+package scenarios_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestExecNeedsItsDashesSinceTheyAreTheOnlyWay(t *testing.T) {
+	const old = "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use "
+	for release, says := range map[string][2]string{ // any order: a cluster each
+		"v1.17": {"hi\n", "hi\n"},
+		"v1.18": {"hi\n" + old + "kubectl kubectl exec [POD] -- [COMMAND] instead.\n", "hi\n"},
+		"v1.30": {"hi\n" + old + "kubectl exec [POD] -- [COMMAND] instead.\n", "hi\n"},
+		"v1.31": {"error: exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
+			"See 'kubectl exec -h' for help and examples\n", "hi\n"},
+	} {
+		said := typed(t, release, "kubectl exec bare echo hi", "kubectl exec bare -- echo hi")
+		require.Equal(t, says[:], said, release)
+	}
+}
+
+func TestHistoryOfOneRevisionNamesTheCauseOfItsChange(t *testing.T) {
+	said := typed(t, "v1.36", "kubectl create deployment d --image=x; kubectl annotate deployment d kubernetes.io/change-cause=new",
+		"sleep 1; kubectl rollout history deployment d --revision=1")
+	require.Contains(t, said[1], "\n  Annotations:\tkubernetes.io/change-cause: new\n  Containers:\n")
+}

@@ -1,0 +1,68 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"reflect"
+	"runtime"
+	"testing"
+	"time"
+	"weak"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+	"ksim/sim/hardware"
+)
+
+// A dead API server holds a copy of the whole cluster. If its timers or its closed connections kept it, a session would
+// grow with each fault.
+func TestComponentsThatHaveEndedLeaveTheMemory(t *testing.T) {
+	thorough.Skip(t)
+	faults := []string{"crash cp-%d; sleep 30; fault start cp-%[1]d", "kill kube-apiserver@cp-%d", "kill etcd@cp-%d",
+		"crash worker-%d; sleep 30; fault start worker-%[1]d", "isolate cp-%d; sleep 30; fault heal", "kill kubelet@cp-%d",
+		"crash lb-1; sleep %d; fault start lb-1", "crash cp-1 cp-2; sleep %d; fault start cp-1 cp-2"}
+	r, err := runner.NewRun(parsePlayed(t, "t.yaml", `
+ksim: 1
+name: t
+cluster: {controlPlanes: 3, workers: 3}
+duration: 5h
+`), runner.Options{Quiet: true})
+	require.NoError(t, err)
+	defer r.Kernel.Close()
+	require.NoError(t, r.Prepare())
+	play := func(command string, d time.Duration) {
+		r.Type(command)
+		require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(d)))
+	}
+	views := map[*hardware.Process]weak.Pointer[byte]{}
+	for i := range 3 * len(faults) {
+		for _, m := range r.Cluster.World().Machines() {
+			for _, p := range r.Cluster.Machine(m.Name).Processes() {
+				if p.View() != nil {
+					views[p] = weak.Make((*byte)(reflect.ValueOf(p.View()).UnsafePointer()))
+				}
+			}
+		}
+		play("fault "+fmt.Sprintf(faults[i%len(faults)], 1+i%3), 2*time.Minute)
+	}
+	var ended []*hardware.Process
+	for p := range views { // any order: a set
+		if !p.Alive() {
+			ended = append(ended, p)
+		}
+	}
+	require.Greater(t, len(ended), 50)
+	play("true", 61*time.Minute) // a write without an answer is remembered for an hour, until an API server starts
+	play("fault kill kube-apiserver@cp-1", 2*time.Minute)
+	runtime.GC()
+	var kept []string
+	for _, p := range ended {
+		if views[p].Value() != nil {
+			kept = append(kept, p.Name+"@"+p.Machine().Name)
+		}
+	}
+	// A container keeps the kubelet that has started it, and observers keep an etcd member. Neither adds up over time.
+	require.LessOrEqual(t, len(kept), len(r.Cluster.World().Machines()), "%s, of %d", kept, len(ended))
+	require.NotContains(t, fmt.Sprint(kept), "kube-")
+}

@@ -1,0 +1,133 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+)
+
+// These tests make hundreds of small clusters: collecting their memory less often takes a fifth less time.
+func init() { debug.SetGCPercent(400) }
+
+const playedDir = "testdata/played"
+
+func parsePlayed(t *testing.T, name, text string, set ...scenario.Param) *scenario.Scenario {
+	t.Helper()
+	s, err := scenario.Parse(scenario.Source{Name: name, Data: []byte(text),
+		Open: func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(playedDir, path)) }}, set...)
+	require.NoError(t, err)
+	return s
+}
+
+func failures(r *runner.Result) []string {
+	var failed []string
+	for _, e := range r.Expectations {
+		if e.Verdict != runner.Pass {
+			failed = append(failed, e.Name+": "+e.Detail)
+		}
+	}
+	return failed
+}
+
+// Scenario files written from the description of the format alone, by somebody who knows Kubernetes and not this
+// program, go as they expect on a whole cluster. Each file holds what it expects.
+func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
+	files, err := filepath.Glob(playedDir + "/*.yaml")
+	require.NoError(t, err)
+	for _, file := range files {
+		name := filepath.Base(file)
+		if name == "dep.yaml" { // a manifest that several of them share
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			thorough.OneOf(6, t)
+			t.Parallel()
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			_, result, err := runner.Play(parsePlayed(t, name, string(text)), runner.Options{})
+			require.NoError(t, err)
+			require.Empty(t, failures(result))
+			known := map[uint64]bool{0: true}
+			for _, e := range result.Events {
+				require.True(t, known[e.Cause], "the cause of event %d, %s, should be there", e.Seq, e.Object)
+				known[e.Seq] = true
+			}
+		})
+	}
+}
+
+// In no release does anything restart, lose its lock or move while nothing happens.
+func TestEveryReleaseIsSteady(t *testing.T) {
+	for minor := 11; minor <= 38; minor++ {
+		s := parsePlayed(t, "steady.yaml", fmt.Sprintf(`ksim: 1
+name: steady
+duration: 3m
+cluster: {kubernetes: v1.%d, topology: single, workers: 2}
+manifests: [dep.yaml]
+expect:
+  - {name: controllers, always: 'leaders("kube-controller-manager") == ["cp-1"]'}
+  - {name: scheduler, always: 'leaders("kube-scheduler") == ["cp-1"]'}
+  - {name: API, always: 'api.ready["cp-1"]'}
+  - {name: nodes, always: 'nodes.all(n, nodes[n].ready == "True")'}
+  - {name: pods, always: 'podsOf("dep").ready().size() == 3'}
+`, minor))
+		_, result, err := runner.Play(s, runner.Options{})
+		require.NoError(t, err, s.Spec.Kubernetes)
+		require.Empty(t, failures(result), s.Spec.Kubernetes)
+		for _, e := range result.Events {
+			kind, _, _ := strings.Cut(e.Object, "/")
+			require.False(t, e.T > runner.Seconds(90*time.Second) && slices.Contains([]string{"lease", "endpoints", "node"}, kind),
+				"%s: %s %s at %v repeats, and means that all is well", s.Spec.Kubernetes, e.Component, e.Object, time.Duration(e.T))
+		}
+	}
+}
+
+// A scenario's times meet the periods of the cluster's loops in any phase: the seed decides, not the start-up.
+func TestDetectionOfADeathSpreadsOverTheMonitorsPeriod(t *testing.T) {
+	s := parsePlayed(t, "death.yaml", `ksim: 1
+name: death
+duration: 2m30s
+cluster: {topology: single, workers: 1}
+steps: [{name: crash, at: 1m, run: fault crash worker-1}]
+expect: [{name: noticed, eventually: 'nodes["worker-1"].ready == "Unknown"', between: [1m40s, 2m1s]}]
+`)
+	phases := map[time.Duration]bool{}
+	for seed := range uint64(24) {
+		_, result, err := runner.Play(s, runner.Options{Seed: &seed})
+		require.NoError(t, err)
+		require.Empty(t, failures(result))
+		at := result.Expectations[0].T
+		phases[at%(5*time.Second)/time.Second] = true
+	}
+	require.Len(t, phases, 5, "each second of the monitor's period of 5 s")
+}
+
+// Requests that were under way when their machine died are nobody's; what is asked after its boot counts on.
+func TestTrafficGoesOnAfterItsMachineWasRebooted(t *testing.T) {
+	s := parsePlayed(t, "rebooted.yaml", `ksim: 1
+name: rebooted
+duration: 4m
+cluster: {topology: single, workers: 2}
+traffic: [{name: reads, api: read, every: 200ms, timeout: 1s, from: worker-1}]
+steps:
+  - {name: cut, at: 30s, run: fault isolate worker-1}
+  - {name: crash, at: 40s, run: fault crash worker-1; fault heal; fault start worker-1}
+expect: [{name: answered, finally: 'traffic["reads"].up'}]
+`)
+	_, result, err := runner.Play(s, runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(result))
+	require.Len(t, result.Traffic[0].Spells, 1)
+	require.False(t, result.Traffic[0].Spells[0].Open, "the trouble is over")
+}

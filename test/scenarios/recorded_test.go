@@ -1,0 +1,406 @@
+package scenarios_test
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/diff"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
+)
+
+// Sessions that were recorded with the real programs, typed into a simulated cluster. To see what differs:
+//
+//	go test ./test/scenarios -v -run RecordedCommands/kubectl -recorded 100-136
+var recordedShown = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
+
+// recording is a session: index.tsv has the commands in their order, some with the time of day, a file beside it what
+// one of them printed; some were not kept. files/ lay in the home directory.
+type recording struct {
+	about   string // what was recorded, for people
+	dir     string // or one file that holds all of it
+	files   string // that lie in the home directory; "": files/ below dir
+	cluster string
+	seed    uint64
+	setup   string                // makes the cluster what the recorded one was
+	pauses  map[int]time.Duration // before commands that came later
+	between map[int]string        // what must have been done before a command, and is not among them
+	apart   *regexp.Regexp        // commands whose outputs cannot be equal on a whole cluster
+	parts   []recordedPart        // each command belongs to the first that it matches
+	reached map[string]int        // equal outputs by part, a ratchet
+}
+
+type recordedPart struct {
+	name     string
+	commands *regexp.Regexp
+}
+
+// recorded is one command of a recording.
+type recorded struct {
+	number        int
+	at            time.Duration // since midnight; 0: not written down
+	file, command string
+	said          string // normalised, with the exit status; "" if it was not kept
+}
+
+func kubectlRecording() recording {
+	return recording{
+		about: "kubectl v1.36 with a whole cluster",
+		dir:   "testdata/recorded/kubectl",
+		seed:  81, // the bare pods come to the nodes that they were on
+		cluster: "{topology: single, zones: [a, b, c], workers: [{name: worker-1, memory: 8Gi}, " +
+			"{name: worker-2, memory: 8Gi}, {name: worker-3, memory: 8Gi}, {name: worker-4, memory: 8Gi}]}",
+		// The recorded kubelets were small programs that told of no events of their own.
+		setup: "kubectl delete events --all",
+		// Where a recorded kubelet had ended a pod at once, this one is given the time that a real one takes.
+		pauses: map[int]time.Duration{
+			1: 4 * time.Minute, 10: time.Minute, 303: 2 * time.Second, 451: 15 * time.Second, 454: 4 * time.Second,
+			458: 4 * time.Second, 463: 30 * time.Second, 477: 10 * time.Second, 480: 30 * time.Second,
+		},
+		between: map[int]string{
+			211: "kubectl create configmap plain --from-literal=a=1",
+			399: "kubectl delete pods -l app=legacy --wait=false; kubectl delete job one; kubectl delete cronjob cj; " +
+				"kubectl delete hpa web; kubectl apply -f manifests.yaml; sleep 8",
+			426: "kubectl uncordon worker-1",
+			430: "kubectl uncordon worker-1",
+			437: "kubectl uncordon -l kubernetes.io/os=linux; " +
+				"kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":4}}'; sleep 1",
+			440: "kubectl uncordon worker-3",
+			443: "kubectl uncordon worker-3; kubectl patch pdb web -p '{\"spec\":{\"minAvailable\":3}}'; sleep 1",
+			456: "kubectl apply -f manifests.yaml; sleep 8",
+			// There the pod of ev.json was not the first any more.
+			468: `kubectl delete deployment big; sleep 5; sed -i 's/"name":"[^"]*"/"name":"gone"/' ev.json`,
+			474: "kubectl delete pdb web2",
+			477: "sleep 10; kubectl delete events --all",
+			492: "kubectl apply -f manifests.yaml; sleep 20",
+		},
+		// The recorded control plane ran outside the cluster: nothing was in kube-system. And which
+		// pods a node has is the scheduler's choice among equals.
+		apart: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
+		parts: []recordedPart{
+			{"writing", regexp.MustCompile(`^(kubectl(-1\.32)? |.*; *kubectl )(apply|diff|create|delete|replace|patch|run|` +
+				`expose|label|annotate|taint|scale|rollout|set|autoscale|edit|cordon|uncordon|drain|wait)\b`)},
+			{"reading", regexp.MustCompile("")},
+		},
+		reached: kubectlReached,
+	}
+}
+
+// deadNodeRecording is what kubectl shows while worker-4 is dead, when it is back, and when worker-3 is deleted.
+func deadNodeRecording() recording {
+	r := kubectlRecording()
+	r.about, r.dir = "kubectl v1.36 while a worker is dead", "testdata/recorded/kubectl-dead-node"
+	r.seed = 74 // the pods that have one choice or none are where they were
+	r.setup = "kubectl apply -f manifests.yaml; sleep 45"
+	// A node is seen to be dead some seconds later than then, and a machine takes longer to boot.
+	r.pauses = map[int]time.Duration{36: 10 * time.Second, 70: 40 * time.Second}
+	r.between = map[int]string{
+		5:  "fault crash worker-4",
+		70: "fault start worker-4",
+		76: "fault crash worker-3",
+		79: "kubectl uncordon worker-4",
+	}
+	r.reached = map[string]int{"reading": 46, "writing": 4}
+	return r
+}
+
+// offlineRecording is what kubectl v1.33 does without a server: what it makes of flags and files, and what it refuses.
+func offlineRecording() recording {
+	r := kubectlRecording()
+	r.about, r.dir = "kubectl v1.33 without a server", "testdata/recorded/kubectl-offline.txt"
+	r.files = "testdata/recorded/kubectl-offline"
+	r.cluster = "{topology: single, workers: 1}"
+	// The recorded kubeconfig had a token, and no certificates.
+	r.setup = "sed -i '/-data: /d' ~/.kube/config; kubectl config set-credentials kubernetes-admin --token=abc"
+	r.pauses, r.between = nil, nil
+	r.apart = regexp.MustCompile("^$")
+	r.reached = map[string]int{"reading": 411}
+	return r
+}
+
+// kubectlReached is how many of the recorded outputs are equal, by part. These numbers only rise.
+var kubectlReached = map[string]int{
+	"reading": 147,
+	"writing": 161,
+}
+
+// onlyStored is what ksim says in real programs' place: that nothing acts on an object, that a command is not played.
+var onlyStored = regexp.MustCompile(`(?m)^Warning: ksim (only stores|does not run) .*\n`)
+
+// What was recorded with real programs is what the simulated ones print, on both outputs, and how they exit: names,
+// ages, addresses, IDs and sizes aside.
+func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
+	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
+		t.Run(filepath.Base(r.dir), func(t *testing.T) {
+			equal, all := map[string]int{}, map[string]int{}
+			var differ []string
+			said := r.play(t)
+			for i, c := range r.read(t) {
+				if c.said == "" || r.apart.MatchString(c.command) {
+					continue
+				}
+				at := slices.IndexFunc(r.parts, func(p recordedPart) bool { return p.commands.MatchString(c.command) })
+				part := r.parts[at].name
+				all[part]++
+				if said[i] = onlyStored.ReplaceAllString(said[i], ""); said[i] == c.said {
+					equal[part]++
+					continue
+				}
+				differ = append(differ, fmt.Sprintf("%-8s %s: %s", part, c.file, c.command))
+				if inRange(c.number) {
+					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.said), "simulated", []byte(said[i])))
+				}
+			}
+			if *recordedShown != "" {
+				t.Logf("these differ:\n%s", strings.Join(differ, "\n"))
+			}
+			for _, p := range r.parts {
+				t.Logf("%s: %d of %d recorded outputs are equal, %d %%", p.name, equal[p.name], all[p.name],
+					100*equal[p.name]/max(all[p.name], 1))
+				require.GreaterOrEqual(t, equal[p.name], r.reached[p.name], "more were equal before; -recorded all shows them")
+			}
+		})
+	}
+}
+
+func inRange(n int) bool {
+	if *recordedShown == "all" {
+		return true
+	}
+	from, to, isRange := strings.Cut(*recordedShown, "-")
+	first, err := strconv.Atoi(from)
+	last, lastErr := strconv.Atoi(to)
+	if !isRange || lastErr != nil {
+		last = first
+	}
+	return err == nil && first <= n && n <= last
+}
+
+func (r recording) read(t *testing.T) []recorded {
+	if strings.HasSuffix(r.dir, ".txt") {
+		return readSession(t, r.dir)
+	}
+	index, err := os.ReadFile(filepath.Join(r.dir, "index.tsv"))
+	require.NoError(t, err)
+	var all []recorded
+	for i, line := range strings.Split(strings.TrimSpace(string(index)), "\n") {
+		c := recorded{number: i + 1}
+		if clock, rest, _ := strings.Cut(line, "\t"); strings.Contains(clock, ":") {
+			at, err := time.Parse(time.TimeOnly, clock)
+			require.NoError(t, err)
+			c.at, line = at.Sub(at.Truncate(24*time.Hour)), rest
+		}
+		columns := strings.SplitN(line, "\t", 4)
+		c.file, c.command = columns[0], columns[3]
+		if text, err := os.ReadFile(filepath.Join(r.dir, c.file)); err == nil {
+			_, output, _ := strings.Cut(string(text), "\n")
+			c.printed(output)
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// readSession reads a recording that is one file: "$ ", a command, and what it printed, again and again.
+func readSession(t *testing.T, file string) []recorded {
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	var all []recorded
+	for i, part := range strings.Split("\n"+string(text), "\n$ ")[1:] {
+		command, output, _ := strings.Cut(part, "\n")
+		c := recorded{number: i + 1, file: fmt.Sprint(i + 1), command: command}
+		c.printed(output)
+		all = append(all, c)
+	}
+	return all
+}
+
+// printed takes both outputs and the exit status from a recording.
+func (c *recorded) printed(text string) {
+	output, exit, _ := strings.Cut(text, "--- exit ")
+	stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
+	c.said = normalise(c.command, stdout, stderr, strings.TrimSpace(exit))
+}
+
+// play types the commands into a cluster and returns what each printed, normalised.
+func (r recording) play(t *testing.T) []string {
+	text := "ksim: 1\nname: recorded\nduration: 1h\ncluster: " + r.cluster +
+		fmt.Sprintf("\nseed: %d", max(r.seed, 1))
+	s, err := scenario.Parse(scenario.Source{Name: "recorded.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	run, err := runner.NewRun(s, runner.Options{Quiet: true})
+	require.NoError(t, err)
+	defer run.Kernel.Close()
+	files, err := filepath.Glob(filepath.Join(cmp.Or(r.files, r.dir+"/files"), "*"))
+	require.NoError(t, err)
+	for _, file := range append(files, "testdata/recorded/kubectl/manifests.yaml") {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		disk := run.Cluster.Machine(spec.Admin).Disk()
+		require.NoError(t, disk.WriteFileSync(shell.Home+"/"+filepath.Base(file), text))
+	}
+	require.NoError(t, run.Prepare())
+	typist := &typist{run: run, session: shell.NewSession(run.Cluster, spec.Admin)}
+	_, err = typist.enter(r.setup, 0)
+	require.NoError(t, err)
+	var said []string
+	commands, start := r.read(t), run.Kernel.Now()
+	for _, c := range commands {
+		if before := r.between[c.number]; before != "" {
+			_, err := typist.enter(before, 0)
+			require.NoError(t, err, before)
+		}
+		command := strings.ReplaceAll(c.command, "127.0.0.1:27143", "cp-1:6443")
+		pause := cmp.Or(r.pauses[c.number], 200*time.Millisecond)
+		if c.at > 0 { // at its time, later by all pauses until then
+			start = start.Add(r.pauses[c.number])
+			pause = max(start.Add(c.at-commands[0].at).Sub(run.Kernel.Now()), 0)
+		}
+		result, err := typist.enter(command, pause)
+		require.NoError(t, err, c.command)
+		said = append(said, normalise(c.command, result.Stdout, withoutAdvice(result.Stderr), strconv.Itoa(result.Exit)))
+	}
+	return said
+}
+
+// typist enters commands one after another.
+type typist struct {
+	run     *runner.Run
+	session *shell.Session
+}
+
+// enter waits, runs a command and returns what came of it. One that has not ended after a minute is left alone, and a
+// new shell opened.
+func (y *typist) enter(command string, pause time.Duration) (shell.Result, error) {
+	kernel := y.run.Kernel
+	if err := kernel.RunUntil(kernel.Now().Add(pause)); err != nil {
+		return shell.Result{}, err
+	}
+	var result *shell.Result
+	kernel.Outside(func() {
+		y.session.Run(command).Then(y.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
+	})
+	for deadline := kernel.Now().Add(time.Minute); result == nil; {
+		if _, err := kernel.Step(); err != nil {
+			return shell.Result{}, err
+		}
+		if kernel.Now() > deadline {
+			y.session = shell.NewSession(y.run.Cluster, spec.Admin)
+			return shell.Result{Exit: -1, Stderr: "had not ended after a minute\n"}, nil
+		}
+	}
+	return *result, nil
+}
+
+// differing are parts of outputs that are other in every cluster, in the order in which they are replaced.
+var differing = []struct {
+	what *regexp.Regexp
+	by   string
+}{
+	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{9} \+0000`), "TIME"},
+	{regexp.MustCompile(`\b(LIVE|MERGED)-\d+`), "$1-N"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|\w{3}, \d\d \w{3} \d{4} [\d:]+ \+0000`), "TIME"},
+	{regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}|\b[0-9a-f]{32}\b`), "UID"},
+	{regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+\b`), "ADDRESS"},
+	{regexp.MustCompile(`\b(ADDRESS|cp-1):(27[13]43|6443)\b`), "SERVER"},
+	{regexp.MustCompile(`(IPv4  +|targetPort: )(27[13]43|6443)\b`), "${1}PORT"},
+	{regexp.MustCompile(`((containerID|imageID|Container ID|Image ID)"?: +)\S+`), "${1}ID"},
+	{regexp.MustCompile(`\.[0-9a-f]{16}\b`), ".ID"},
+	{regexp.MustCompile(`([EW])\d{4} [\d:.]+ +\d+ `), "${1}TIME PID "},
+	{regexp.MustCompile(`\n\\ no newline at end`), ""},
+	// The recorded kubelets left this condition where the scheduler had put it: first. The real one writes it last.
+	{regexp.MustCompile(`(?m)^  PodScheduled  +True \n| *- lastProbeTime: null\n.*\n( *observedGeneration: \d+\n)?` +
+		` *status: "True"\n *type: PodScheduled\n`), ""},
+	{regexp.MustCompile(`(?m)^ *\{\n *"lastProbeTime": null,\n.*\n( *"observedGeneration": \d+,\n)?` +
+		` *"status": "True",\n *"type": "PodScheduled"\n *\},?\n`), ""},
+	{regexp.MustCompile(`(?m)^( *\}),(\n *\],\n *"containerStatuses)`), "$1$2"},
+	{regexp.MustCompile(`(ephemeral-storage"?: +)\S+`), "${1}SIZE"},
+	{regexp.MustCompile(`([zZ]one[=:] *)[abc]\b`), "${1}Z"},
+	{regexp.MustCompile(`(esourceVersion"?: )"\d+"`), `${1}"N"`},
+	{regexp.MustCompile(`(-[bcdfghjklmnpqrstvwxz2456789]{8,10})?-[bcdfghjklmnpqrstvwxz2456789]{5}\b`), "-X"},
+	{regexp.MustCompile(`-[bcdfghjklmnpqrstvwxz2456789]{8,10}\b`), "-HASH"},
+	{regexp.MustCompile(`=[bcdfghjklmnpqrstvwxz2456789]{8,10}\b`), "=HASH"},
+	{regexp.MustCompile(`\b\d+(y|d|h|m|s|ms)(\d+[dhms])?\b`), "AGE"},
+	{regexp.MustCompile(`worker-[1-4]`), "worker-N"},
+	{regexp.MustCompile(`\b(vm|cp-1)(_UID)|(default-scheduler-)(vm|cp-1)\b`), "$2$3"},
+	{regexp.MustCompile(`[ \t]+\n`), "\n"},
+	{regexp.MustCompile(`(\S) {2,}`), "$1  "},
+	{regexp.MustCompile(`-{4,}`), "----"},
+	// The recorded cluster had its control plane outside, and nothing in this namespace.
+	{regexp.MustCompile(`(?m)^ *kube-system .*\n`), ""},
+	// What the pods of a node ask for is the scheduler's choice, too.
+	{regexp.MustCompile(`(?m)^  (default|shop)  .*%\).*AGE\n|^  (cpu|memory)  .*%\)\n`), ""},
+	{regexp.MustCompile(`\(\d+ in total\)`), "(N in total)"},
+}
+
+// sorted brings the parts of a text into order; of its words, those of each line.
+func sorted(text, separator string) string {
+	if separator == " " {
+		lines := strings.Split(text, "\n")
+		for i, line := range lines {
+			words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" ,;:[]", r) })
+			slices.Sort(words)
+			lines[i] = strings.Join(words, " ")
+		}
+		return strings.Join(lines, "\n")
+	}
+	lines := strings.SplitAfter(text, separator)
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}
+
+var generated = regexp.MustCompile(`^(\S+  )?\S+-X `)
+
+// siblingsSorted brings rows of one workload's pods into order: their names, and so their places, are drawn.
+func siblingsSorted(table string) string {
+	lines := strings.SplitAfter(table, "\n")
+	for from := 0; from < len(lines); {
+		to, workload := from+1, generated.FindString(lines[from])
+		for workload != "" && to < len(lines) && generated.FindString(lines[to]) == workload {
+			to++
+		}
+		slices.Sort(lines[from:to])
+		from = to
+	}
+	return strings.Join(lines, "")
+}
+
+// normalise makes what a command printed comparable with what it printed on another cluster.
+func normalise(command, stdout, stderr, exit string) string {
+	if stdout != "" && !strings.HasSuffix(stdout, "\n") {
+		stdout += "\n"
+	}
+	const item = "- apiVersion:"
+	if parts := strings.Split(stdout, "\n"+item); len(parts) > 1 {
+		parts = slices.DeleteFunc(parts, func(part string) bool {
+			return strings.Contains(part, "\n    namespace: kube-system\n") && !strings.Contains(part, "\nkind: List")
+		})
+		stdout = strings.Join(parts, "\n"+item)
+	}
+	for _, d := range differing {
+		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
+	}
+	if strings.Contains(command, "events") { // those of the same second come in any order
+		stdout = sorted(stdout, "\n")
+	}
+	if strings.Contains(command, "kubectl drain") { // as do its goroutines, and what it keeps in maps
+		stdout, stderr = sorted(stdout, "\n"), sorted(sorted(stderr, " "), "\n")
+	}
+	if strings.Contains(command, " get ") && !strings.Contains(command, "--sort-by") {
+		stdout = siblingsSorted(stdout)
+	}
+	return stdout + "--- stderr\n" + stderr + "--- exit " + exit + "\n"
+}

@@ -1,0 +1,130 @@
+package scenarios_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// The schema is made from the types that the parser fills, so every key has its place in it, and every section is
+// strict.
+func TestSchemaKnowsEveryKeyOfTheFormat(t *testing.T) {
+	schema := scenario.Schema()
+	_, err := json.Marshal(schema)
+	require.NoError(t, err)
+	properties := schema["properties"].(map[string]any)
+	for _, key := range source.Keys(reflect.TypeFor[scenario.Scenario]()) {
+		require.Contains(t, properties, key)
+		require.NotEmpty(t, properties[key].(map[string]any)["description"], key)
+	}
+	require.Equal(t, []string{"ksim", "name"}, schema["required"])
+	require.Equal(t, false, schema["additionalProperties"])
+	grade := properties["grade"].(map[string]any)["items"].(map[string]any)
+	require.Contains(t, grade["properties"], "finally")
+	require.Contains(t, grade["properties"], "points")
+}
+
+// An editor marks no file that ksim takes: neither those of the tests nor one where every typed value is a parameter.
+func TestSchemaAcceptsWhatTheParserDoes(t *testing.T) {
+	texts := map[string]string{"parameters": `ksim: 1
+name: parameters
+params: {n: 3, yes: true, level: beginner, install: kubeadm, topology: stacked, check: /readyz, api: read, d: 5m}
+level: "${level}"
+seed: "${n}"
+duration: "${d}"
+cluster:
+  install: "${install}"
+  topology: "${topology}"
+  controlPlanes: "${n}"
+  workers: [{name: w, cpu: "${n}", pods: "${n}"}]
+  loadBalancer: {check: "${check}", fall: "${n}", inter: "${n}s"}
+  network: {loss: "0.0${n}"}
+traffic: [{name: r, api: "${api}"}]
+steps: [{run: "true", background: "${yes}", exit: "${n}"}]
+`, "balancer": "ksim: 1\nname: balancer\nparams: {balanced: true}\ncluster: {loadBalancer: \"${balanced}\"}\n"}
+	for _, pattern := range []string{"*.yaml", playedDir + "/*.yaml"} {
+		files, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			if filepath.Base(file) != "dep.yaml" {
+				texts[file] = string(text)
+			}
+		}
+	}
+	schema := inJSON(t, scenario.Schema())
+	for name, text := range texts { // any order: each by itself
+		parsePlayed(t, name, text)
+		var file any
+		require.NoError(t, yaml.Unmarshal([]byte(text), &file), name)
+		require.Empty(t, refused(schema, inJSON(t, file), ""), name)
+	}
+}
+
+func inJSON(t *testing.T, value any) (plain any) {
+	t.Helper()
+	text, err := json.Marshal(value)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &plain))
+	return plain
+}
+
+// refused returns where a value is none of a schema, "" if it is one: JSON Schema, as far as the format's has it.
+func refused(schema, value any, at string) string {
+	s, _ := schema.(map[string]any)
+	if forms, ok := s["anyOf"].([]any); ok {
+		fits := func(form any) bool { return refused(form, value, at) == "" }
+		return map[bool]string{false: at + ": none of the forms"}[slices.ContainsFunc(forms, fits)]
+	}
+	choices, some := s["enum"].([]any)
+	if some && !slices.Contains(choices, value) || s["const"] != nil && s["const"] != value {
+		return at + ": another value"
+	}
+	kind := map[reflect.Kind]string{reflect.String: "string", reflect.Bool: "boolean", reflect.Float64: "number",
+		reflect.Slice: "array", reflect.Map: "object"}[reflect.ValueOf(value).Kind()]
+	kinds, several := s["type"].([]any)
+	if !several && s["type"] != nil {
+		kinds = []any{s["type"]}
+	}
+	whole := kind == "number" && slices.Contains(kinds, any("integer"))
+	if kinds != nil && !slices.Contains(kinds, any(kind)) && !whole {
+		return at + ": a " + kind
+	}
+	switch value := value.(type) {
+	case string:
+		if pattern, ok := s["pattern"].(string); ok && !regexp.MustCompile(pattern).MatchString(value) {
+			return at + ": not as " + pattern
+		}
+	case []any:
+		for _, item := range value {
+			if wrong := refused(s["items"], item, at+"[]"); wrong != "" {
+				return wrong
+			}
+		}
+	case map[string]any:
+		properties, _ := s["properties"].(map[string]any)
+		for key, item := range value { // any order: one is enough
+			inner, known := properties[key]
+			if !known && s["additionalProperties"] == false {
+				return at + "." + key + ": unknown"
+			} else if !known {
+				inner = s["additionalProperties"]
+			}
+			if wrong := refused(inner, item, at+"."+key); wrong != "" {
+				return wrong
+			}
+		}
+	}
+	return ""
+}

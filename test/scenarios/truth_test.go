@@ -1,0 +1,65 @@
+package scenarios_test
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+)
+
+// What was recorded on real clusters happens here in the same order and within its spread, whatever the seed. Each file
+// of testdata/truth is one recorded timeline: its windows follow from the mechanisms, and name what was recorded.
+func TestRecordedTimelinesHappenHereToo(t *testing.T) {
+	files, err := filepath.Glob("testdata/truth/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	told, simulated := readMeasured(t), readSimulated(t)
+	seeds := uint64(1)
+	if thorough.All() {
+		seeds = 3
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			thorough.OneOf(3, t)
+			t.Parallel()
+			for seed := range seeds {
+				result := playSeed(t, file, seed)
+				require.Empty(t, failures(result), "seed %d", seed)
+				holdSimulated(t, told, simulated, result)
+			}
+		})
+	}
+}
+
+func playRecorded(t *testing.T, file string, seeds uint64, set ...scenario.Param) {
+	t.Helper()
+	for seed := range seeds {
+		require.Empty(t, failures(playSeed(t, file, seed, set...)), "seed %d, %v", seed, set)
+	}
+}
+
+// playSeed plays a scenario file.
+func playSeed(t *testing.T, file string, seed uint64, set ...scenario.Param) *runner.Result {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	beside := func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(filepath.Dir(file), name)) }
+	s, err := scenario.Parse(scenario.Source{Name: file, Data: text, Open: beside}, set...)
+	require.NoError(t, err)
+	_, result, err := runner.Play(s, runner.Options{Seed: &seed})
+	require.NoError(t, err)
+	return result
+}
+
+func TestEtcdSurvivesAsManyDeathsAsRecorded(t *testing.T) {
+	for i, survived := range []int{0, 0, 1, 1, 2, 2, 3} {
+		playRecorded(t, "testdata/truth/13-etcd-even-odd.yaml", 1,
+			scenario.Param{Name: "members", Value: strconv.Itoa(i + 1)}, scenario.Param{Name: "survived", Value: strconv.Itoa(survived)})
+	}
+}

@@ -1,0 +1,187 @@
+package scenarios_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// session types commands into a sandbox from a time on, pressing Ctrl-C in those that last longer than an hour, and
+// returns the saved file and the digest.
+func session(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...string) (saved string, r *runner.Run, result *runner.Result) {
+	t.Helper()
+	r, err := runner.NewRun(s.Sandbox(at), runner.Options{})
+	require.NoError(t, err)
+	require.NoError(t, r.Prepare())
+	require.NoError(t, r.PlayUntil(at))
+	for _, text := range commands {
+		began := r.Now()
+		for typed := r.Type(text); !typed.Done(); {
+			require.NoError(t, r.Step())
+			if r.Now() > began+time.Hour {
+				require.NoError(t, typed.Interrupt())
+				began = r.Now()
+			}
+		}
+	}
+	text, err := r.Save("ksim v1")
+	require.NoError(t, err)
+	r.Leave(0)
+	for !r.Ended() {
+		require.NoError(t, r.Step())
+	}
+	return string(text), r, r.Finish()
+}
+
+func TestSavedSessionReplaysExactly(t *testing.T) {
+	s := parsePlayed(t, "start.yaml", `ksim: 1
+name: start
+seed: 7
+params: {workers: 2}
+cluster: {kubernetes: 1.30, workers: "${workers}", controlPlanes: 1}
+manifests: [dep.yaml]
+files: {admin: {note.txt: "a ${HOME} b\n"}}
+traffic: [{name: web, api: read, every: 1s}]
+steps: [{at: 1m, run: fault crash worker-1}]
+expect: [{name: never, never: "true"}]
+`)
+	text, live, want := session(t, s, 0, "kubectl get pods", "fault crash worker-2",
+		`wait until nodes["worker-2"].ready == "Unknown" && t > duration("1m")`, "nonsense 'x'",
+		"nonsense | kubectl port-forward x | cat", "cat note.txt; ssh cp-1",
+		"crictl ps | wc -l", "journalctl -f -u kubelet", "sleep 90\nexit", "kubectl get nodes",
+		"kubectl get nodes -w > log &", "(sleep 100; echo late) &", "kubectl get pods -w | grep -v nothing | cat",
+		"fault start worker-2",
+		"wait until nodes[\"worker-2\"].ready == \"True\"", "kill %1; wait; cat log | tail -1; echo $RANDOM")
+	require.Equal(t, runner.Pass, want.Verdict)
+	require.Equal(t, "a ${HOME} b\n", want.Steps[5].Stdout)
+	require.Equal(t, 130, want.Steps[7].Exit)
+	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(got), text)
+	for i := range got.Steps {
+		got.Steps[i].Line = want.Steps[i].Line // typed commands were on no line of a file
+	}
+	require.Equal(t, want.Steps, got.Steps)
+	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
+}
+
+// A prompt that opens in the middle of a scenario finds what its steps have done, and nothing of those to come. What is
+// typed there replays after them.
+func TestSessionBeginsInTheMiddleOfAScenario(t *testing.T) {
+	s := parsePlayed(t, "start.yaml", `ksim: 1
+name: start
+cluster: {workers: 2}
+steps:
+  - {at: 1m, run: cd /tmp; fault crash worker-1}
+  - {when: 'nodes["worker-1"].ready == "Unknown"', run: echo $PWD > seen}
+  - {after: 1m, run: fault start worker-1}
+`)
+	text, live, want := session(t, s, 150*time.Second, "cat seen", "kubectl get nodes | grep -c NotReady", "wait 5m",
+		"kubectl get nodes | grep -c NotReady")
+	require.Equal(t, "/tmp\n", want.Steps[2].Stdout)
+	require.Equal(t, 150.0, want.Steps[2].T.Seconds())
+	require.Equal(t, "1\n", want.Steps[5].Stdout, "nobody starts it")
+	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(got), text)
+	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
+}
+
+// A command that is typed while another still works goes to a second terminal in the same place, and both replay.
+func TestTypingWhileAnotherCommandWorks(t *testing.T) {
+	s := parsePlayed(t, "start.yaml", `ksim: 1
+name: start
+cluster: {workers: 1, controlPlanes: 1}
+`)
+	live, err := runner.NewRun(s.Sandbox(0), runner.Options{})
+	require.NoError(t, err)
+	require.NoError(t, live.Prepare())
+	var typed []*runner.Typed
+	for i, command := range []string{"cd /tmp; A=1; sleep 1 &", "cd /etc; sleep 100", "pwd; echo $A", "ssh worker-1",
+		"sleep 200", "hostname", "jobs; wait; kubectl get pods -w", "fault crash worker-1"} {
+		require.NoError(t, live.PlayUntil(time.Duration(i+1)*7*time.Second+time.Millisecond))
+		typed = append(typed, live.Type(command))
+	}
+	require.NoError(t, live.PlayUntil(150*time.Second))
+	require.True(t, typed[1].Done())
+	require.False(t, typed[4].Done() && typed[4].Exit() == 0)
+	text, err := live.Save("ksim v1")
+	require.NoError(t, err)
+	require.Equal(t, "/tmp\n1\n", live.SoFar().Steps[2].Stdout)
+	require.Equal(t, "worker-1\n", live.SoFar().Steps[5].Stdout)
+	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", string(text)), runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(got), string(text))
+	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
+}
+
+// What a scenario still has to come is left behind by the first command that somebody types, or goes on beside it: at
+// its times, after the step before, and when its conditions hold. Both replay.
+func TestTheScenarioGoesOnBesideWhatIsTyped(t *testing.T) {
+	s := parsePlayed(t, "start.yaml", `ksim: 1
+name: start
+cluster: {workers: 2, controlPlanes: 1}
+steps:
+  - {at: 5s, run: X=1}
+  - {name: command 3, at: 10s, run: sleep 20}
+  - {after: 5s, run: "echo $X", on: admin}
+  - {at: 60s, run: fault crash worker-1}
+  - {when: 'nodes["worker-1"].ready == "Unknown"', run: echo seen}
+  - {when: "false", timeout: 30s, run: echo never}
+  - {after: 2m, run: sleep 1000, background: true}
+  - {after: 1s, run: fault start worker-1}
+`)
+	play := func(follows bool) []string {
+		live, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{})
+		require.NoError(t, err)
+		require.NoError(t, live.Prepare())
+		for i, command := range []string{"hostname", "ssh worker-2", "hostname; sleep 100"} {
+			require.NoError(t, live.PlayUntil(time.Duration(15+20*i)*time.Second+time.Millisecond))
+			if live.Type(command); i == 0 {
+				require.Len(t, live.LeftBehind(), 6)
+				live.Follow(follows)
+			}
+		}
+		require.NoError(t, live.PlayUntil(6*time.Minute))
+		text, err := live.Save("ksim v1")
+		require.NoError(t, err)
+		_, got, err := runner.Play(parsePlayed(t, "saved.yaml", string(text)), runner.Options{})
+		require.NoError(t, err)
+		require.Empty(t, failures(got), string(text))
+		require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
+		var steps []string
+		for _, step := range live.SoFar().Steps {
+			at := scenario.Clock(step.T)
+			steps = append(steps, at+" "+step.Command+": "+strings.TrimSpace(step.Stdout))
+		}
+		return steps
+	}
+	require.Equal(t, []string{"0:05 X=1: ", "0:10 sleep 20: ", "0:15 hostname: admin", "0:35 ssh worker-2: ",
+		"0:55 hostname; sleep 100: worker-2"}, play(false))
+	require.Equal(t, []string{"0:05 X=1: ", "0:10 sleep 20: ", "0:15 hostname: admin", "0:35 echo $X: 1",
+		"0:35 ssh worker-2: ", "0:55 hostname; sleep 100: worker-2", "1:00 fault crash worker-1: ", "1:48.3 echo seen: seen",
+		"4:18.3 sleep 1000: ", "4:19.3 fault start worker-1: "}, play(true))
+}
+
+// What a step has waited for before somebody typed a command leaves no trace: the saved file does not have that step.
+func TestAStepThatHasOnlyWaitedIsNotMissed(t *testing.T) {
+	s := parsePlayed(t, "start.yaml", `ksim: 1
+name: start
+cluster: {workers: 1, controlPlanes: 1}
+steps:
+  - {when: 't > duration("4s") && etcd.leader == ""', timeout: 10s, run: echo never}
+  - {when: 't > duration("20s")', run: echo 20}
+  - {when: 't > duration("40s") && etcd.leader == ""', run: echo never}
+`)
+	text, live, want := session(t, s, time.Minute, "hostname")
+	require.Len(t, want.Steps, 2)
+	require.Equal(t, 20*time.Second, want.Steps[0].T.Round(time.Microsecond))
+	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	require.NoError(t, err)
+	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
+}

@@ -1,0 +1,167 @@
+package scenarios_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// A master and its workers are upgraded in each of the ways that there are, from an old release as from a new one. The
+// files themselves name one pair of releases; this is the other.
+func TestEveryUpgradeGoesBetweenOldAndNewReleases(t *testing.T) {
+	const oldNode = "kubeadm upgrade node config --kubelet-version 1.13.0"
+	for name, set := range map[string][]scenario.Param{
+		"upgrade-master":            {{Name: "from", Value: "v1.35"}, {Name: "to", Value: "1.36.0"}, {Name: "apart", Value: "1.34.0"}},
+		"upgrade-workers-at-once":   {{Name: "from", Value: "v1.12"}, {Name: "to", Value: "1.13.0"}, {Name: "upgrade", Value: oldNode}},
+		"upgrade-workers-rolling":   {{Name: "from", Value: "v1.35"}, {Name: "to", Value: "1.36.0"}, {Name: "upgrade", Value: "kubeadm upgrade node"}},
+		"upgrade-systemd":           {{Name: "from", Value: "v1.12"}, {Name: "to", Value: "v1.13.0"}, {Name: "etcd", Value: "3.2.24"}},
+		"upgrade-workers-new-nodes": {{Name: "from", Value: "v1.12"}, {Name: "to", Value: "1.13.0"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			text, err := os.ReadFile(filepath.Join(playedDir, name+".yaml"))
+			require.NoError(t, err)
+			_, result, err := runner.Play(parsePlayed(t, name, string(text), set...), runner.Options{})
+			require.NoError(t, err)
+			require.Empty(t, failures(result))
+			require.Empty(t, skews(result))
+		})
+	}
+}
+
+// repository returns the commands that switch a machine to the packages of another minor release.
+func repository(minor string) string {
+	return "sed -i s/v1.../v" + minor + "/ /etc/apt/sources.list.d/kubernetes.list; apt-get update"
+}
+
+func skews(r *runner.Result) []string {
+	var told []string
+	for _, e := range r.Events {
+		if e.Reason == "VersionSkew" {
+			told = append(told, e.Machine+": "+e.Message)
+		}
+	}
+	return told
+}
+
+// Releases that do not go together run all the same; each component of a machine is told of once, with the rule.
+func TestVersionSkewIsToldOnce(t *testing.T) {
+	const policy = " (kubernetes.io/releases/version-skew-policy, which nothing enforces)"
+	for name, test := range map[string]struct {
+		kubernetes, run string
+		want            []string
+	}{
+		"a kubelet that is newer": {"v1.32", `
+      ssh worker-1 "` + repository("1.33") + `"
+      ssh worker-1 "apt-get install -y kubelet=1.33.0-*; systemctl restart kubelet; sleep 5; systemctl restart kubelet"`,
+			[]string{"worker-1: kubelet v1.33.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be up to 3 minor " +
+				"releases older and never newer"}},
+		"a kubelet that is too old": {"v1.27", `
+      ssh worker-1 "` + repository("1.25") + `"; ssh worker-2 "` + repository("1.24") + `"
+      ssh worker-1 "apt-get install -y --allow-downgrades kubelet=1.25.0-*; systemctl restart kubelet"
+      ssh worker-2 "apt-get install -y --allow-downgrades kubelet=1.24.0-*; systemctl restart kubelet"`,
+			[]string{"worker-2: kubelet v1.24.0 does not go with kube-apiserver v1.27.9 on cp-1: it may be up to 2 minor " +
+				"releases older and never newer"}},
+		"kubectl": {"v1.32", `
+      ` + repository("1.33") + `; apt-get install -y kubectl=1.33.0-*; kubectl get nodes
+      ` + repository("1.34") + `; apt-get install -y kubectl=1.34.0-*; kubectl get nodes`,
+			[]string{"admin: kubectl v1.34.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be one minor " +
+				"release older or newer"}},
+		"up to v1.19 controllers and schedulers reach masters that are not upgraded yet": {"v1.18", `
+      ssh cp-1 "apt-get install -y kubeadm=1.19.0-*; kubeadm upgrade apply -y v1.19.0"`,
+			[]string{"cp-1: kube-controller-manager v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one " +
+				"minor release older and never newer",
+				"cp-1: kube-scheduler v1.19.0 does not go with kube-apiserver v1.18.0 on cp-2: it may be one minor release " +
+					"older and never newer"}},
+		"an API server that skips a release": {"v1.32", `
+      ssh cp-1 "sed -i s/v1.32.0/v1.34.0/ /etc/kubernetes/manifests/kube-apiserver.yaml"; sleep 30`,
+			[]string{"cp-1: kube-apiserver v1.34.0 does not go with kube-apiserver v1.32.0 on cp-2: they may be one minor " +
+				"release apart",
+				"cp-1: kube-controller-manager v1.32.0 does not go with kube-apiserver v1.34.0 on cp-1: it may be one minor " +
+					"release older and never newer",
+				"cp-1: kube-scheduler v1.32.0 does not go with kube-apiserver v1.34.0 on cp-1: it may be one minor release " +
+					"older and never newer"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, result, err := runner.Play(parsePlayed(t, "skew.yaml", `ksim: 1
+name: skew
+cluster: {kubernetes: `+test.kubernetes+`, controlPlanes: 2, workers: 2}
+steps:
+  - name: other releases come
+    run: |`+test.run+"\n"), runner.Options{})
+			require.NoError(t, err)
+			for i := range test.want {
+				test.want[i] += policy
+			}
+			require.ElementsMatch(t, test.want, skews(result))
+		})
+	}
+}
+
+// Up to v1.14 masters after the first have a command of their own.
+func TestMastersOfOldReleasesAreUpgradedOneAfterTheOther(t *testing.T) {
+	_, result, err := runner.Play(parsePlayed(t, "masters.yaml", `ksim: 1
+name: masters
+cluster: {kubernetes: v1.12, controlPlanes: 3, workers: 1}
+traffic: [{name: reads, api: read, every: 500ms}]
+steps:
+  - name: the first
+    run: ssh cp-1 "apt-get install -y kubeadm=1.13.0-* && kubeadm upgrade apply -y v1.13.0"
+  - name: the others
+    run: |
+      for master in cp-2 cp-3; do
+        ssh $master "apt-get install -y kubeadm=1.13.0-* && kubeadm upgrade node experimental-control-plane" || exit 1
+      done
+    output: 'The control plane instance for this node was successfully updated!'
+  - name: all servers are new
+    run: |
+      kubectl get pods -n kube-system \
+        -o custom-columns=IMAGE:.spec.containers[0].image | grep -c kube-apiserver:v1.13.0
+    output: '^3$'
+expect: [{name: the API stays, finally: 'traffic["reads"].longestOutage < duration("15s")'}]
+`), runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(result))
+}
+
+// kubeadm reads the cluster's configuration first, and refuses one that is two releases behind it.
+func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
+	const refused = "FATAL: this version of kubeadm only supports deploying clusters with the control plane version >= "
+	for release, says := range map[string][3]string{ // any order: a cluster each
+		"v1.34": {"1.36.0", "error: [upgrade] " + refused + "1.35.0. Current version: v1.34.0\n",
+			"error: [upgrade/init config] " + refused + "1.35.0. Current version: v1.34.0\n"},
+		"v1.26": {"1.28.0", "[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n",
+			"[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n"},
+	} {
+		said := typed(t, release, "ssh cp-1 '"+repository(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"-*'",
+			"ssh cp-1 kubeadm upgrade apply -y v"+says[0], "ssh cp-1 kubeadm upgrade plan")
+		for i, want := range says[1:] {
+			require.Contains(t, said[i+1], "\n"+want+"To see the stack trace")
+			require.NotContains(t, said[i+1], "Cluster version")
+		}
+	}
+}
+
+// etcd still lists the member of a machine whose disk was lost; kubeadm asks it before it adds another one.
+func TestMasterDoesNotJoinWhileEtcdListsItsOldMember(t *testing.T) {
+	_, result, err := runner.Play(parsePlayed(t, "lost.yaml", `ksim: 1
+name: lost
+cluster: {controlPlanes: 3, workers: 1}
+steps:
+  - name: its member is not removed
+    run: |
+      fault crash cp-2; fault lose-disk cp-2; fault start cp-2; sleep 60
+      kubectl delete node cp-2; ssh cp-2 kubeadm reset -f
+      KEY=$(ssh cp-1 kubeadm init phase upload-certs --upload-certs | tail -1)
+      ssh cp-2 "$(ssh cp-1 kubeadm token create --print-join-command) --control-plane --certificate-key $KEY"
+    exit: 1
+    output: 'error execution phase check-etcd: etcd cluster is not healthy: failed to dial endpoint
+      https://cp-2:2379 with maintenance client: context deadline exceeded'
+`), runner.Options{})
+	require.NoError(t, err)
+	require.Empty(t, failures(result))
+}

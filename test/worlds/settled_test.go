@@ -1,0 +1,441 @@
+package worlds
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/node/containerd"
+	"ksim/sim/raft"
+	"ksim/sim/raft/mvcc"
+)
+
+var elected = [...]string{"kube-controller-manager", "kube-scheduler"}
+
+// unsettled returns the first thing that a cluster without faults still has to do; nil if there is none.
+func unsettled(r *runner.Run) error {
+	s := &state{World: r.Cluster.World(), run: r}
+	s.pods = slices.DeleteFunc(all[*corev1.Pod](s, api.Pods), ended)
+	for _, check := range []func() error{s.controlPlane, s.nodes, s.garbage, s.containers, s.replicas, s.daemons, s.jobs,
+		s.services, s.counts, s.volumes} {
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// state is a cluster at one moment.
+type state struct {
+	truth.World
+	run   *runner.Run
+	pods  []*corev1.Pod // that have not ended
+	store *mvcc.Store   // of one member
+}
+
+// all returns the objects of a resource.
+func all[T api.Object](w truth.World, res *api.Resource) (objects []T) {
+	for _, o := range w.Objects(res) {
+		objects = append(objects, o.(T))
+	}
+	return objects
+}
+
+// releaseOf returns the release that a world begins with.
+func releaseOf(r *runner.Run) *api.Release {
+	release, _ := api.ParseRelease(r.Scenario.Spec.Kubernetes) // the scenario was checked
+	return release
+}
+
+func ended(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+func finished(job *batchv1.Job) bool {
+	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Status == corev1.ConditionTrue && (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed)
+	})
+}
+
+// selected returns the pods of a namespace that have the labels.
+func (s *state) selected(namespace string, labels map[string]string) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.pods), func(pod *corev1.Pod) bool {
+		return pod.Namespace != namespace || !api.HasLabels(pod.Labels, labels)
+	})
+}
+
+func (s *state) owned(owner api.Object) []*corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.pods), func(p *corev1.Pod) bool { return !metav1.IsControlledBy(p, owner) })
+}
+
+// controlPlane wants all members of etcd with the same data, all API servers ready, and one leader for each lock.
+func (s *state) controlPlane() error {
+	etcd := s.Etcd()
+	var stores []*mvcc.Store
+	for _, m := range etcd.Members {
+		if !m.Connected || etcd.Leader == "" {
+			return fmt.Errorf("a member of etcd does not work: %s", m.Name)
+		}
+		for _, p := range s.run.Cluster.Machine(m.Machine).Processes() {
+			if server, ok := p.View().(*raft.Server); ok {
+				stores = append(stores, server.Store())
+			}
+		}
+	}
+	s.store = stores[0]
+	for _, other := range stores[1:] {
+		if other.Revision() != s.store.Revision() || !slices.Equal(revisions(other), revisions(s.store)) {
+			return fmt.Errorf("members of etcd differ: revisions %d and %d", other.Revision(), s.store.Revision())
+		}
+	}
+	for _, server := range s.APIReady() {
+		if !server.Ready {
+			return fmt.Errorf("an API server is not ready: %s", server.Machine)
+		}
+	}
+	for _, component := range elected {
+		if leaders := s.Leaders(component); !slices.Equal(leaders, []string{s.Holder(component)}) {
+			return fmt.Errorf("a lock has no single leader: %s, %v", component, leaders)
+		}
+	}
+	return nil
+}
+
+// revisions returns when each key of a store was last written.
+func revisions(store *mvcc.Store) (list []int64) {
+	store.Each("/", func(kv *mvcc.KeyValue) bool {
+		list = append(list, kv.ModRevision)
+		return true
+	})
+	return list
+}
+
+// nodes wants a Ready node without the taints of conditions for each kubelet.
+func (s *state) nodes() error {
+	nodes := all[*corev1.Node](s, api.Nodes)
+	for _, m := range s.Machines() {
+		if s.run.Cluster.Containerd(m.Name) == nil {
+			continue
+		}
+		i := slices.IndexFunc(nodes, func(n *corev1.Node) bool { return n.Name == m.Name })
+		if i < 0 {
+			return fmt.Errorf("a machine has no node: %s", m.Name)
+		}
+		for _, c := range nodes[i].Status.Conditions {
+			if good := c.Type == corev1.NodeReady; c.Status == corev1.ConditionUnknown ||
+				(c.Status == corev1.ConditionTrue) != good {
+				return fmt.Errorf("a node is not healthy: %s has %s=%s", m.Name, c.Type, c.Status)
+			}
+		}
+		for _, taint := range nodes[i].Spec.Taints {
+			if !strings.HasPrefix(taint.Key, "node-role.") {
+				return fmt.Errorf("a node keeps a taint: %s has %s", m.Name, taint.ToString())
+			}
+		}
+	}
+	return nil
+}
+
+// garbage wants every deletion completed, and no object whose owner is gone.
+func (s *state) garbage() error {
+	var objects []api.Object
+	exists := map[types.UID]bool{}
+	for _, res := range api.Resources() {
+		if res != api.Events {
+			objects = append(objects, s.Objects(res)...)
+		}
+	}
+	for _, o := range objects {
+		exists[o.GetUID()] = true
+	}
+	shop := s.store.Get([]byte("/registry/example.com/shops/default/corner"))
+	// The garbage collector cannot ask for an owner whose kind is no longer served, and keeps its dependents
+	// (pkg/controller/garbagecollector/errors.go restMappingError).
+	served := s.store.Get([]byte("/registry/apiextensions.k8s.io/customresourcedefinitions/shops.example.com")) != nil
+	for _, o := range objects {
+		if o.GetDeletionTimestamp() != nil {
+			return fmt.Errorf("a deletion does not end: %s, finalizers %v", api.EventName(o), o.GetFinalizers())
+		}
+		for _, owner := range o.GetOwnerReferences() {
+			if owner.Kind == "Shop" && served && shop == nil || owner.Kind != "Shop" && !exists[owner.UID] {
+				return fmt.Errorf("an object outlives its owner: %s", api.EventName(o))
+			}
+		}
+	}
+	if shop != nil && bytes.Contains(shop.Value(), []byte("deletionTimestamp")) {
+		return fmt.Errorf("a deletion does not end: the Shop")
+	}
+	return nil
+}
+
+// containers wants each pod ready, and the machines to run exactly the containers that the API lists.
+func (s *state) containers() error {
+	type place struct{ machine, pod, container string }
+	runs := map[place]*containerd.Container{}
+	for machine, c := range running(s.run) {
+		if runs[place{machine, c.Pod, c.Name}] != nil {
+			return fmt.Errorf("a container runs twice: %s of %s on %s", c.Name, c.Pod, machine)
+		}
+		runs[place{machine, c.Pod, c.Name}] = c
+	}
+	addresses := map[string]string{}
+	for _, pod := range slices.DeleteFunc(slices.Clone(s.pods), s.stranded) {
+		if !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		}) {
+			return fmt.Errorf("a pod is not ready: %s on %q is %s", pod.Name, pod.Spec.NodeName, pod.Status.Phase)
+		}
+		for _, status := range pod.Status.ContainerStatuses {
+			at := place{pod.Spec.NodeName, pod.Name, status.Name}
+			if c := runs[at]; c == nil || c.StatusID != status.ContainerID {
+				return fmt.Errorf("a status names a container that does not run: %v", at)
+			}
+			delete(runs, at)
+		}
+		if other := addresses[pod.Status.PodIP]; other != "" && !pod.Spec.HostNetwork {
+			return fmt.Errorf("two pods have one address: %s and %s", other, pod.Name)
+		}
+		addresses[pod.Status.PodIP] = pod.Name
+	}
+	for machine, c := range running(s.run) {
+		if runs[place{machine, c.Pod, c.Name}] != nil {
+			return fmt.Errorf("a container runs without a pod: %s of %s on %s", c.Name, c.Pod, machine)
+		}
+	}
+	return nil
+}
+
+// stranded reports whether a pod that is never restarted has lost its sandbox between the creation of a container and
+// its start. A real one stays Pending for ever, too (kubernetes/kubernetes#118321).
+func (s *state) stranded(pod *corev1.Pod) bool {
+	runtime := s.run.Cluster.Containerd(pod.Spec.NodeName)
+	if runtime == nil || pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
+		return false
+	}
+	c := runtime.Find(pod.Namespace, pod.Name, "main")
+	return c != nil && c.State == containerd.Created && !slices.ContainsFunc(runtime.Sandboxes(),
+		func(b *containerd.Sandbox) bool { return b.ID == c.SandboxID && b.Ready })
+}
+
+// agree wants a controller to have seen the object's spec, and all numbers to be the same as the first.
+func agree(o api.Object, observed int64, numbers ...int32) error {
+	if observed != o.GetGeneration() || slices.Min(numbers) != slices.Max(numbers) {
+		return fmt.Errorf("a %s is not as it should be: %s has generation %d, observed %d, numbers %v",
+			api.ResourceOf(o).GVK.Kind, o.GetName(), o.GetGeneration(), observed, numbers)
+	}
+	return nil
+}
+
+func count[T any](list []T) int32 { return int32(len(list)) }
+
+func firstOf(errs []error) error {
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replicas wants as many pods as each workload asks for, of its current template, and a status that says so.
+func (s *state) replicas() error {
+	var errs []error
+	for _, o := range all[*appsv1.ReplicaSet](s, api.ReplicaSets) {
+		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)), o.Status.Replicas,
+			o.Status.AvailableReplicas))
+	}
+	for _, o := range all[*corev1.ReplicationController](s, api.ReplicationControllers) {
+		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)), o.Status.Replicas,
+			o.Status.AvailableReplicas))
+	}
+	for _, o := range all[*appsv1.Deployment](s, api.Deployments) {
+		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas,
+			count(s.selected(o.Namespace, o.Spec.Selector.MatchLabels)),
+			current(s.selected(o.Namespace, o.Spec.Selector.MatchLabels), &o.Spec.Template), o.Status.Replicas,
+			o.Status.UpdatedReplicas, o.Status.AvailableReplicas))
+	}
+	for _, o := range all[*appsv1.StatefulSet](s, api.StatefulSets) {
+		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)),
+			current(s.owned(o), &o.Spec.Template), o.Status.Replicas, o.Status.ReadyReplicas))
+	}
+	return firstOf(errs)
+}
+
+// current counts the pods that have the image and the variables of a template.
+func current(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
+	for _, pod := range pods {
+		has, wanted := &pod.Spec.Containers[0], &template.Spec.Containers[0]
+		if has.Image == wanted.Image && slices.EqualFunc(has.Env, wanted.Env, func(a, b corev1.EnvVar) bool {
+			return a.Name == b.Name && a.Value == b.Value
+		}) {
+			n++
+		}
+	}
+	return n
+}
+
+// daemons wants one current pod of each DaemonSet on each node whose taints it tolerates.
+func (s *state) daemons() error {
+	var errs []error
+	for _, o := range all[*appsv1.DaemonSet](s, api.DaemonSets) {
+		var pods []*corev1.Pod
+		var nodes, served int32
+		for _, node := range all[*corev1.Node](s, api.Nodes) {
+			if slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
+				return api.Tolerating(o.Spec.Template.Spec.Tolerations, &t) == nil
+			}) {
+				continue
+			}
+			here := slices.DeleteFunc(s.owned(o), func(pod *corev1.Pod) bool { return pod.Spec.NodeName != node.Name })
+			pods, nodes, served = append(pods, here...), nodes+1, served+min(count(here), 1)
+		}
+		// A node that changes while it has a pod of a deleted DaemonSet of the same name counts as served
+		// (daemon_controller.go syncNodeUpdate compares names).
+		if releaseOf(s.run).DaemonSetNodeQueue && strings.Contains(s.run.Scenario.Text, o.Name+" -o yaml | kubectl replace") {
+			nodes = served
+		}
+		numbers := []int32{nodes, served, count(pods), current(pods, &o.Spec.Template)}
+		// The controller does not count again when a deleted node comes back with its pod (daemon_controller.go
+		// syncNodeUpdate).
+		if !strings.Contains(s.run.Scenario.Text, "delete node") {
+			numbers = append(numbers, o.Status.DesiredNumberScheduled, o.Status.UpdatedNumberScheduled, o.Status.NumberAvailable)
+		}
+		errs = append(errs, agree(o, o.Status.ObservedGeneration, numbers...))
+	}
+	return firstOf(errs)
+}
+
+// jobs wants each Job finished, and each CronJob to keep to its schedule of one Job a minute.
+func (s *state) jobs() error {
+	if slices.ContainsFunc(s.pods, s.stranded) {
+		return nil
+	}
+	for _, job := range all[*batchv1.Job](s, api.Jobs) {
+		if !finished(job) || len(s.owned(job)) > 0 {
+			return fmt.Errorf("a Job does not finish: %s", job.Name)
+		}
+	}
+	for _, pod := range all[*corev1.Pod](s, api.Pods) {
+		if len(pod.Finalizers) > 0 {
+			return fmt.Errorf("a pod keeps a finalizer: %s has %v", pod.Name, pod.Finalizers)
+		}
+	}
+	now := s.run.Cluster.Machine("admin").Clock().Now()
+	for _, o := range all[*batchv1.CronJob](s, api.CronJobs) {
+		if last := o.Status.LastScheduleTime; last == nil || now.Sub(last.Time).Abs() > 75*time.Second {
+			return fmt.Errorf("a CronJob misses its schedule: last at %v, now %v", last, now)
+		}
+	}
+	return nil
+}
+
+// services wants the addresses of a Service's pods, and no others, in its Endpoints and in its EndpointSlices.
+func (s *state) services() error {
+	for _, service := range all[*corev1.Service](s, api.Services) {
+		if len(service.Spec.Selector) == 0 {
+			continue
+		}
+		var wanted, listed, sliced []string
+		for _, pod := range s.selected(service.Namespace, service.Spec.Selector) {
+			wanted = append(wanted, pod.Status.PodIP)
+		}
+		for _, e := range all[*corev1.Endpoints](s, api.Endpoints) {
+			for _, subset := range e.Subsets {
+				for _, a := range subset.Addresses {
+					if api.KeyOf(e) == api.KeyOf(service) {
+						listed = append(listed, a.IP)
+					}
+				}
+			}
+		}
+		all := all[*discoveryv1.EndpointSlice](s, api.EndpointSlices)
+		for _, slice := range all {
+			for _, e := range slice.Endpoints {
+				if metav1.IsControlledBy(slice, service) && *e.Conditions.Ready {
+					sliced = append(sliced, e.Addresses...)
+				}
+			}
+		}
+		slices.Sort(wanted)
+		slices.Sort(listed)
+		slices.Sort(sliced)
+		hasSlices := slices.ContainsFunc(all, func(e *discoveryv1.EndpointSlice) bool { return len(e.OwnerReferences) > 0 })
+		if !slices.Equal(wanted, listed) || hasSlices && !slices.Equal(wanted, sliced) {
+			return fmt.Errorf("a Service has wrong endpoints: %s has %v and %v, its pods %v", service.Name, listed, sliced,
+				wanted)
+		}
+	}
+	return nil
+}
+
+// counts wants budgets and quotas to count the pods that there are.
+func (s *state) counts() error {
+	var errs []error
+	for _, o := range all[*policyv1.PodDisruptionBudget](s, api.PodDisruptionBudgets) {
+		pods := s.selected(o.Namespace, o.Spec.Selector.MatchLabels)
+		// A budget cannot be computed while one of its pods has no controller.
+		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return len(pod.OwnerReferences) == 0 }) {
+			errs = append(errs, agree(o, o.Status.ObservedGeneration, count(pods), o.Status.CurrentHealthy),
+				agree(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
+		}
+	}
+	for _, o := range all[*corev1.ResourceQuota](s, api.ResourceQuotas) {
+		errs = append(errs, agree(o, o.Generation, count(s.selected(o.Namespace, nil)), int32(o.Status.Used.Pods().Value())))
+	}
+	return firstOf(errs)
+}
+
+// volumes wants each volume bound, and attached exactly where a pod uses it.
+func (s *state) volumes() error {
+	for _, v := range all[*corev1.PersistentVolume](s, api.PersistentVolumes) {
+		if v.Status.Phase != corev1.VolumeBound {
+			return fmt.Errorf("a volume is not bound: %s is %s", v.Name, v.Status.Phase)
+		}
+	}
+	var wanted, attached []string
+	for _, claim := range all[*corev1.PersistentVolumeClaim](s, api.PersistentVolumeClaims) {
+		for _, pod := range s.selected(claim.Namespace, nil) {
+			if api.UsesClaim(pod, claim.Name) {
+				wanted = append(wanted, claim.Spec.VolumeName+"@"+pod.Spec.NodeName)
+			}
+		}
+	}
+	for _, a := range all[*storagev1.VolumeAttachment](s, api.VolumeAttachments) {
+		attached = append(attached, *a.Spec.Source.PersistentVolumeName+"@"+a.Spec.NodeName)
+	}
+	slices.Sort(wanted)
+	if slices.Sort(attached); !slices.Equal(wanted, attached) {
+		return fmt.Errorf("volumes are not where their pods are: %v, wanted %v", attached, wanted)
+	}
+	return nil
+}
+
+// versions lists the versions of all objects that should stand still: not heartbeats, locks, events and periodic work.
+func versions(r *runner.Run) string {
+	var b strings.Builder
+	for _, res := range api.Resources() {
+		if res == api.Events || res == api.Leases || res == api.Nodes {
+			continue
+		}
+		for _, o := range r.Cluster.World().Objects(res) {
+			if o.GetNamespace() != periodic && (res != api.Endpoints || o.GetNamespace() != metav1.NamespaceSystem) {
+				b.WriteString(res.Plural + "/" + o.GetName() + " " + o.GetResourceVersion() + "\n")
+			}
+		}
+	}
+	return b.String()
+}

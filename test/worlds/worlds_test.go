@@ -1,0 +1,267 @@
+package worlds
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/thorough"
+	"ksim/sim"
+)
+
+var (
+	seeds  = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
+	first  = flag.Uint64("first", 1, "the seed of the first one")
+	only   = flag.Uint64("seed", 0, "the only world that is played")
+	shrink = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
+	saved  = flag.String("world", "", "play this file instead of random worlds")
+)
+
+const (
+	// patience is how long a cluster without faults may take for a step, or to settle. The longest waits that Kubernetes
+	// has are 1000 s between two tries of a controller, and a quarter of an hour until TCP gives a connection up.
+	patience = 35 * time.Minute
+	// calm is how long a settled cluster must stay as it is.
+	calm      = 30 * time.Second
+	lookEvery = 10 * time.Second
+	// mostEvents ends a world in which a component works without a pause.
+	mostEvents = 3_000_000
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(600) // a world keeps little of what it allocates
+	os.Exit(m.Run())
+}
+
+// Whatever has happened to a cluster, it breaks no invariant, and it settles when all faults have ended.
+func TestRandomWorldsSettle(t *testing.T) {
+	if *saved != "" {
+		text, err := os.ReadFile(*saved)
+		require.NoError(t, err)
+		require.NoError(t, play(string(text), "").err)
+		return
+	}
+	from, count := *first, *seeds
+	switch {
+	case *only != 0:
+		from, count = *only, 1
+	case count == 0 && thorough.All():
+		count = 40
+	case count == 0:
+		count = 3
+	}
+	worked, passed, virtual := map[string]int{}, 0, time.Duration(0)
+	for seed := from; seed < from+count; seed++ {
+		w := newWorld(seed)
+		o := play(w.String(), "")
+		if o.events > mostEvents/6 {
+			t.Logf("world %d is large: %d events in %s", seed, o.events, o.at.Round(time.Second))
+		}
+		for _, name := range o.worked {
+			worked[name]++
+		}
+		if virtual += o.at; o.err == nil {
+			passed++
+		} else {
+			report(t, w, o)
+		}
+		if (seed-from+1)%250 == 0 {
+			t.Logf("up to seed %d, %d worlds have settled", seed, passed)
+		}
+	}
+	t.Logf("%d of %d worlds settled, in %s of virtual time", passed, count, virtual.Round(time.Minute))
+	if count >= 500 { // a command with a mistake would fail every time, and test nothing
+		for _, name := range stepNames() {
+			t.Logf("%5d times: %s", worked[name], name)
+			if worked[name] == 0 {
+				t.Errorf("the step %q has never succeeded", name)
+			}
+		}
+	}
+}
+
+// report fails the test, and saves the world as a scenario.
+func report(t *testing.T, w *world, o outcome) {
+	t.Helper()
+	if *shrink {
+		o = w.shrink(o)
+	}
+	file := filepath.Join(os.TempDir(), fmt.Sprintf("ksim-world-%d.yaml", w.seed))
+	end := o.at + time.Second
+	for _, s := range w.steps { // each step has to begin before the end
+		end += s.after
+	}
+	text := fmt.Sprintf("%sduration: %s\n", w, end.Round(time.Second))
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+	t.Errorf("world %d (v1.%d) at %s: %v\n  go test ./test/worlds -seed %d -shrink; ksim shell %s --at %[3]s",
+		w.seed, w.minor, o.at.Round(time.Millisecond), o.err, w.seed, file)
+}
+
+// shrink removes each workload and each trouble without which the world fails in the same way.
+func (w *world) shrink(o outcome) outcome {
+	try := func(smaller world) {
+		if again := play(smaller.String(), ""); again.err != nil && again.kind() == o.kind() {
+			*w, o = smaller, again
+		}
+	}
+	for before := -1; before != len(w.steps)+len(w.manifests); {
+		before = len(w.steps) + len(w.manifests)
+		for i := len(w.steps) - 1; i >= 0; i-- {
+			if smaller := *w; w.steps[i].trouble {
+				smaller.steps = slices.Delete(slices.Clone(w.steps), i, i+1)
+				smaller.steps[i].after += w.steps[i].after
+				try(smaller)
+			}
+		}
+		for i := len(w.manifests) - 1; i >= 0; i-- {
+			smaller := *w
+			smaller.manifests = slices.Delete(slices.Clone(w.manifests), i, i+1)
+			try(smaller)
+		}
+	}
+	return o
+}
+
+// outcome is how a world has ended.
+type outcome struct {
+	err    error // its text begins with the kind of failure and a colon
+	at     time.Duration
+	events uint64
+	worked []string // the names of the steps that succeeded
+}
+
+func (o outcome) kind() string {
+	kind, _, _ := strings.Cut(o.err.Error(), ":")
+	return kind
+}
+
+// play plays a world, without the mechanism if one is named.
+func play(text, broken string) (o outcome) {
+	text, _, _ = strings.Cut(text, "\nduration: ")
+	s, err := scenario.Parse(scenario.Source{Name: "world.yaml", Data: []byte(text + "\nduration: 24h\n")})
+	if err != nil {
+		return outcome{err: fmt.Errorf("no scenario: %w", err)}
+	}
+	r, err := runner.NewRun(s, runner.Options{Quiet: true})
+	if err != nil {
+		return outcome{err: fmt.Errorf("no cluster: %w", err)}
+	}
+	defer func() { r.Kernel.Close() }()
+	if err := r.Prepare(); err != nil {
+		return outcome{err: fmt.Errorf("no start: %w", err)}
+	}
+	r.Kernel.Break(broken)
+	o.err, o.at, o.events = drive(r), r.Now(), r.Kernel.Steps()
+	for _, step := range r.SoFar().Steps {
+		if step.Exit == 0 {
+			name, _, _ := strings.Cut(step.Name, " (")
+			o.worked = append(o.worked, name)
+		}
+	}
+	return o
+}
+
+// drive runs all steps, and goes on until the cluster has settled.
+func drive(r *runner.Run) error {
+	watch := newInvariants(r)
+	steps, begun, latest := r.Scenario.Steps, 0, r.Now()
+	r.Kernel.Observe(func(e sim.Event) {
+		if e.Reason == "Step" && begun < len(steps) {
+			watch.allow(steps[begun].Run)
+			begun, latest = begun+1, r.Now()
+		}
+	})
+	var state string
+	var since time.Duration
+	for next := r.Now(); ; {
+		if err := errors.Join(r.Step(), watch.check()); err != nil {
+			return err
+		}
+		if r.Kernel.Steps() > mostEvents {
+			return fmt.Errorf("something never comes to rest: %v", unsettled(r))
+		}
+		now := r.Now()
+		if now < next {
+			continue
+		}
+		next = now + lookEvery
+		late := now > latest+patience
+		if begun < len(steps) && !late {
+			continue
+		}
+		all := r.SoFar().Steps
+		for i, step := range all {
+			if step.Exit != 0 && !steps[i].Exit.Any && (step.Exit > 0 || late) {
+				return fmt.Errorf("%s: status %d\n%s\n%v", step.Name, step.Exit, tail(step.Stdout+step.Stderr), unsettled(r))
+			}
+		}
+		wrong := unsettled(r)
+		if wrong == nil {
+			if seen := versions(r); seen != state {
+				wrong = fmt.Errorf("objects keep changing: %s", firstDifference(state, seen))
+				state, since = seen, now
+			} else if now-since >= calm {
+				return nil
+			}
+		}
+		if late && wrong != nil {
+			return wrong
+		}
+	}
+}
+
+func tail(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-4):], "\n")
+}
+
+func firstDifference(before, after string) string {
+	for line := range strings.Lines(after) {
+		if !strings.Contains(before, line) {
+			return strings.TrimSpace(line)
+		}
+	}
+	return "one is gone"
+}
+
+// The checks can fail: without each of these mechanisms, one of the first worlds that need it says what is wrong.
+func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
+	thorough.Skip(t)
+	for _, m := range []struct{ mechanism, needs, kind string }{
+		{"exclusive attachment", `StatefulSet(?s).*delete pods`, "a ReadWriteOnce volume is at two nodes"},
+		{"grace period", `StatefulSet(?s).*delete pods`, "two pods of one name run at once"},
+		{"durable log", `controlPlanes: 1(?s).*note last`, "no acknowledged write is lost"},
+		{"garbagecollector", `crash holder(?s).*kubectl delete (deployment|replicaset)`, "an object outlives its owner"},
+		{"container restart", `fault kill \$`, "a pod is not ready"},
+	} {
+		t.Run(m.mechanism, func(t *testing.T) {
+			t.Parallel()
+			needs := regexp.MustCompile(m.needs)
+			for seed, played := uint64(1), 0; played < 20; seed++ {
+				text := newWorld(seed).String()
+				if !needs.MatchString(text) {
+					continue
+				}
+				played++
+				if o := play(text, m.mechanism); o.err != nil {
+					if t.Logf("world %d: %s", seed, o.kind()); strings.HasPrefix(o.kind(), m.kind) {
+						return
+					}
+				}
+			}
+			t.Error("no world has noticed")
+		})
+	}
+}
