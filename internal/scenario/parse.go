@@ -64,6 +64,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 		if err := c.Problems.Err(); err != nil {
 			return nil, err
 		}
+		c.warnOfChangedDrill()
 		return c.Scenario, nil
 	}
 	c.dropStatements()

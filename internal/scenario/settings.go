@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -23,16 +24,31 @@ type clusterEditor struct {
 	origin  Source
 	given   []Param  // what the user has set, without the parameters of the scenario
 	remarks []string // sentences that say what else was changed
+
+	current  Param            // the named setting that is being applied
+	assigned map[string]Param // by path below cluster: the value that the user has given it, and by which name
+	conflict error            // of the first path that has got two values
 }
+
+// durationSetting is the one name for --set that is outside the section cluster: the length of the run.
+const durationSetting = "duration"
 
 // apply makes the changes. params are the names of the scenario's parameters, for messages. It returns an error for an
 // unknown or ambiguous name. Most values are checked later, together with the rest of the file.
 func (e *clusterEditor) apply(params []string) error {
 	var fields, named []Param
+	e.assigned = map[string]Param{}
 	for _, s := range e.given {
-		if isClusterField(s.Name) {
+		switch {
+		case s.Name == durationSetting:
+			e.root.Put([]string{durationSetting}, s.Value)
+		case isClusterField(s.Name):
+			if s.Name == "zones" && !strings.HasPrefix(s.Value, "[") {
+				s.Value = "[" + s.Value + "]"
+			}
+			e.assigned[s.Name] = s
 			fields = append(fields, s)
-		} else {
+		default:
 			named = append(named, Param{strings.TrimPrefix(s.Name, "--"), s.Value})
 		}
 	}
@@ -44,12 +60,13 @@ func (e *clusterEditor) apply(params []string) error {
 		e.dropMissingFlags()
 	}
 	for _, s := range named {
+		e.current = s
 		if err := e.setByName(s, params); err != nil {
 			return err
 		}
 	}
 	e.adaptTimeouts(named)
-	return nil
+	return e.conflict
 }
 
 // get returns the node at a path below cluster, or nil.
@@ -72,6 +89,17 @@ func (e *clusterEditor) text(path ...string) string {
 // put sets the value at a path below cluster.
 func (e *clusterEditor) put(value string, path ...string) {
 	e.root.Put(append([]string{"cluster"}, path...), value)
+}
+
+// assign is put for a value that the user has asked for. It notes a conflict if another name has set the same path.
+func (e *clusterEditor) assign(value string, path ...string) {
+	key := strings.Join(path, ".")
+	if earlier, found := e.assigned[key]; found && earlier.Value != value && e.conflict == nil {
+		e.conflict = fmt.Errorf("--set: %s and %s both change %s; give only one of them", earlier.Name, e.current.Name,
+			path[len(path)-1])
+	}
+	e.assigned[key] = Param{Name: e.current.Name, Value: value}
+	e.put(value, path...)
 }
 
 // isGiven reports whether the user has set a name.
@@ -187,12 +215,15 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 		return fmt.Errorf("--set %s: several components have this flag (%s); say which one, as in --set flags.%s.%s=%s",
 			s.Name, strings.Join(components, ", "), components[0], s.Name, s.Value)
 	}
+	if d, err := time.ParseDuration(s.Value); err == nil && d < 0 {
+		return fmt.Errorf("--set %s=%s: want a time that is not negative", s.Name, s.Value)
+	}
 	value := s.Value
 	if s.Name == "election-timeout" || s.Name == "heartbeat-interval" {
 		value = inMilliseconds(value)
 	}
 	for _, component := range components {
-		e.put(value, "flags", component, s.Name)
+		e.assign(value, "flags", component, s.Name)
 	}
 	if len(components) > 1 {
 		e.remark("--%s is set on %s.", s.Name, strings.Join(components, " and "))
@@ -213,6 +244,9 @@ func (e *clusterEditor) unknownName(name string, params []string) error {
 	if e.origin.Builtin {
 		word = strings.TrimSuffix(word, ".yaml")
 	}
+	if name == "seed" {
+		return errors.New("--set seed: the seed has a flag of its own: --seed")
+	}
 	if e.inManifests(name) {
 		advice := "edit the file"
 		if e.origin.Builtin {
@@ -221,8 +255,12 @@ func (e *clusterEditor) unknownName(name string, params []string) error {
 		return fmt.Errorf("--set %s: that is a field in the scenario's manifests, which --set does not change; %s", name,
 			advice)
 	}
-	return fmt.Errorf("scenario %s has no parameter %q%s; it has: %s\n--set also takes the fields of cluster: and the "+
-		"flags of components; see ksim show %s --settings", word, name, e.suggestName(name, params), listed(params), word)
+	own := ""
+	if len(params) > 0 {
+		own = "; it has: " + listed(params)
+	}
+	return fmt.Errorf("scenario %s has no parameter %q%s%s\n--set also takes the fields of cluster: and the flags of "+
+		"components; see ksim show %s --settings", word, name, e.suggestName(name, params), own, word)
 }
 
 // suggestName returns ` (did you mean "x"?)` for a name that can be set and is like the unknown one, or "".

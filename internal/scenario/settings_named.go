@@ -69,7 +69,7 @@ func namedSettings() []namedSetting {
 			name:        "StartLimitBurst",
 			description: "how often systemd starts a failing service within 10 s before it gives up",
 			apply: func(e *clusterEditor, value string) error {
-				e.put(value, "startLimitBurst")
+				e.assign(value, "startLimitBurst")
 				return nil
 			},
 			current: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
@@ -157,8 +157,8 @@ func (e *clusterEditor) setTolerationSeconds(value string) error {
 		return errors.New("want whole seconds")
 	}
 	seconds := strconv.FormatInt(int64(d/time.Second), 10)
-	e.put(seconds, "flags", apiServer, unreachableTolerationFlag)
-	e.put(seconds, "flags", apiServer, notReadyTolerationFlag)
+	e.assign(seconds, "flags", apiServer, unreachableTolerationFlag)
+	e.assign(seconds, "flags", apiServer, notReadyTolerationFlag)
 	e.remark("tolerationSeconds applies to pods without a toleration of their own. It sets --%s and --%s on %s.",
 		unreachableTolerationFlag, notReadyTolerationFlag, apiServer)
 	return nil
@@ -171,11 +171,11 @@ func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error 
 	if err != nil {
 		return err
 	}
-	e.put(Duration(d), "flags", controllerManager, flag)
-	e.put(Duration(d), "flags", kubeScheduler, flag)
+	e.assign(Duration(d), "flags", controllerManager, flag)
+	e.assign(Duration(d), "flags", kubeScheduler, flag)
 	e.remark("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
 	if e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
-		e.put(Duration(d), "loadBalancer", "lease", kubeVIPField)
+		e.assign(Duration(d), "loadBalancer", "lease", kubeVIPField)
 		e.remark("kube-vip's leader election gets the same %s.", kubeVIPField)
 	}
 	return nil
@@ -195,9 +195,9 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 		}
 		value = Duration(d)
 	}
-	e.put(value, "loadBalancer", field)
+	e.assign(value, "loadBalancer", field)
 	if (field == "fall" || field == "rise") && e.text("loadBalancer", "kind") == string(spec.Keepalived) {
-		e.put(value, "loadBalancer", "script", field)
+		e.assign(value, "loadBalancer", "script", field)
 		e.remark("%s is set for haproxy's health checks and for keepalived's check script.", field)
 	}
 	return nil

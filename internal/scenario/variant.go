@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -42,9 +43,27 @@ func (s *Scenario) Judged() bool { return s.mode() != Variant }
 // Changes returns the parameters and settings that were passed to Parse.
 func (s *Scenario) Changes() []Param { return s.set }
 
-// Unchanged returns the scenario as its file has it, without Changes. Its error is that of Parse: a user's file may be
-// invalid without them.
-func (s *Scenario) Unchanged() (*Scenario, error) { return parse(s.origin, nil, s.seed) }
+// HasParam reports whether the scenario's file has a parameter of that name, in params or in vary.
+func (s *Scenario) HasParam(name string) bool {
+	return slices.ContainsFunc(s.Params, func(p Param) bool { return p.Name == name })
+}
+
+// Unchanged returns the scenario as its file has it, without Changes. Only a changed duration stays, so that runs of
+// both cover the same time. The error is that of Parse: a user's file may be invalid without the changes.
+func (s *Scenario) Unchanged() (*Scenario, error) {
+	unchanged, err := parse(s.origin, nil, s.seed)
+	if err == nil && slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting }) {
+		unchanged.Duration = s.Duration
+	}
+	return unchanged, err
+}
+
+// SameAs reports whether another version of the scenario has the same cluster and the same parameters.
+func (s *Scenario) SameAs(other *Scenario) bool {
+	return reflect.DeepEqual(s.Spec, other.Spec) && slices.Equal(s.Params, other.Params) &&
+		s.Cluster.Clock.Equal(other.Cluster.Clock.Time) &&
+		!slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting })
+}
 
 // ChangesText writes the changes for people: workers=5, kubernetes=v1.30. Long values are shortened.
 func (s *Scenario) ChangesText() string {
@@ -211,4 +230,13 @@ func (c *checker) finishVariant() {
 		}
 	}
 	c.Warnings = warnings
+}
+
+// warnOfChangedDrill warns if a built-in drill is to be played on another cluster than the one it was written for.
+func (c *checker) warnOfChangedDrill() {
+	changesCluster := slices.ContainsFunc(c.set, func(p Param) bool { return !c.HasParam(p.Name) })
+	if c.origin.Builtin && len(c.Grade) > 0 && changesCluster {
+		c.Warnings = append(c.Warnings, source.Problem{File: c.Name, Message: "the task, the hints and the grades " +
+			"were written for the drill's own cluster, and may not fit this one"})
+	}
 }

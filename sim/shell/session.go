@@ -90,6 +90,7 @@ const (
 type script struct {
 	out, errs output
 	screen    screen
+	failed    []*syntax.Stmt // its top-level commands whose exit status was not 0
 	done      *sim.Future[Result]
 	scope     *sim.Scope
 	stopped   bool // by Ctrl-C
@@ -221,12 +222,15 @@ func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 				s.inner = sessionOf(s.Login)
 				s.Login = nil
 			}
-			continue
+		} else {
+			s.Status = there.visit(p, io, list[i:i+1])
+			if there.closed {
+				s.inner = nil
+				s.leave(p, there.login, io)
+			}
 		}
-		s.Status = there.visit(p, io, list[i:i+1])
-		if there.closed {
-			s.inner = nil
-			s.leave(p, there.login, io)
+		if s.Status != 0 && s.running != nil {
+			s.running.failed = append(s.running.failed, list[i])
 		}
 	}
 	if s.closed = s.Exited; s.closed {
@@ -242,6 +246,18 @@ func (s *Session) Screen() []string {
 		texts = append(texts, text.String())
 	}
 	return texts
+}
+
+// FailedCommands returns the top-level commands of the last script whose exit status was not 0. The script's own
+// status is only that of its last command.
+func (s *Session) FailedCommands() []string {
+	var commands []string
+	for _, statement := range s.running.failed {
+		var text strings.Builder
+		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // a Builder takes everything
+		commands = append(commands, text.String())
+	}
+	return commands
 }
 
 // Interrupt ends what runs, as Ctrl-C does; its exit status is 130.

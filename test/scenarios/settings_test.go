@@ -93,12 +93,15 @@ func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
 
 func TestSettingsThatCannotBeMadeAreRefusedWithAReason(t *testing.T) {
 	for set, reason := range map[string]string{
-		"masters=5":                                `(did you mean "controlPlanes"?)`,
-		"version=v1.30":                            `(did you mean "kubernetes"?)`,
-		"eviction-timeout=1m":                      `(did you mean "pod-eviction-timeout"?)`,
-		"secure-port=1":                            "say which one, as in --set flags.kube-apiserver.secure-port=1",
-		"tolerationSeconds=soon":                   "want a number of seconds",
-		"tolerationSeconds=1500ms":                 "want whole seconds",
+		"masters=5":                     `(did you mean "controlPlanes"?)`,
+		"version=v1.30":                 `(did you mean "kubernetes"?)`,
+		"eviction-timeout=1m":           `(did you mean "pod-eviction-timeout"?)`,
+		"secure-port=1":                 "say which one, as in --set flags.kube-apiserver.secure-port=1",
+		"tolerationSeconds=soon":        "want a number of seconds",
+		"tolerationSeconds=1500ms":      "want whole seconds",
+		"seed=5":                        "--seed",
+		"node-monitor-grace-period=-5s": "want a time that is not negative",
+		"leaseDurationSeconds=30 leader-elect-lease-duration=8s": "both change leader-elect-lease-duration",
 		"fall=2":                                   "the cluster has none",
 		"controlPlanes=3 advert_int=2":             "only for two load balancers that share an address",
 		"topology=single controlPlanes=3":          "topology single has 1",

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/internal/scenario"
 )
@@ -15,8 +16,10 @@ import (
 // unchanged scenario. Its JSON is the key "comparison" of ksim run.
 type Diff struct {
 	Seeds       int          `json:"seeds"`   // how many runs of each scenario were compared
-	Medians     bool         `json:"medians"` // the values are medians of all these runs, not those of the first
+	Medians     int          `json:"medians"` // of how many of these runs the values are medians; 1: they are the first's
 	Differences []Difference `json:"differences"`
+
+	identical bool // the settings had these values already
 }
 
 // Difference is a figure that differs between the unchanged and the changed scenario.
@@ -28,6 +31,8 @@ type Difference struct {
 	// Confirmed is set if the figure differs in the same way with every seed. If not, it may differ by chance: another
 	// setting also shifts random timers, and may give the cluster other leaders.
 	Confirmed bool `json:"confirmed"`
+
+	beforeEnd, nowEnd time.Duration // when the two runs ended
 }
 
 // Baseline runs a scenario without the settings that the user has changed, to compare both.
@@ -64,6 +69,9 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	if len(original.Spec.Workers) > maxBaselineWorkers {
 		return nil, ErrLargeUnchanged
 	}
+	if s.SameAs(original) {
+		return &Diff{Differences: []Difference{}, identical: true}, nil
+	}
 	asked := len(changed)
 	var seeds []uint64
 	for i := range max(asked, confirmingSeeds) {
@@ -73,7 +81,7 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	if err != nil {
 		return nil, err
 	}
-	diff := newDiff(unchanged, changed, asked > 1)
+	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
 	cheap := max(unchanged[0].Log.Len(), changed[0].Log.Len()) <= cheapRunEvents
 	if len(further) == 0 || b.Hurried || !cheap || len(diff.Differences) == 0 {
@@ -86,23 +94,22 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newDiff(slices.Concat(unchanged, more[:n]), slices.Concat(changed, more[n:]), asked > 1), nil
+	return newDiff(slices.Concat(unchanged, more[:n]), slices.Concat(changed, more[n:]), asked), nil
 }
 
 // newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same length,
-// at least 1. The values shown are those of the first pair, or medians; the other runs tell effects from chance.
-func newDiff(unchanged, changed []*Run, medians bool) *Diff {
+// at least 1. The values shown are medians of the first few; the other runs only tell effects from chance.
+func newDiff(unchanged, changed []*Run, shown int) *Diff {
 	before, now := figuresOf(unchanged), figuresOf(changed)
-	diff := &Diff{Seeds: len(changed), Medians: medians, Differences: []Difference{}}
+	diff := &Diff{Seeds: len(changed), Medians: shown, Differences: []Difference{}}
 	for _, figure := range comparableFigures(before[0], now[0]) {
 		was, is := amountsOf(before, &figure), amountsOf(now, &figure)
 		if len(was) == 0 || len(is) == 0 {
 			continue
 		}
-		d := Difference{Name: figure.Name, Unit: figure.Unit, Before: was[0], Now: is[0]}
-		if medians {
-			d.Before, d.Now = medianOf(was), medianOf(is)
-		}
+		d := Difference{Name: figure.Name, Unit: figure.Unit,
+			Before: medianOf(was[:min(shown, len(was))]), Now: medianOf(is[:min(shown, len(is))]),
+			beforeEnd: unchanged[0].Duration, nowEnd: changed[0].Duration}
 		if d.noticeable() {
 			d.Confirmed = len(was) > 1 && len(is) > 1 && separated(was, is)
 			diff.Differences = append(diff.Differences, d)
@@ -115,11 +122,12 @@ func newDiff(unchanged, changed []*Run, medians bool) *Diff {
 func figuresOf(runs []*Run) [][]Outcome {
 	var all [][]Outcome
 	for _, run := range runs {
-		probes := 0
+		figures := measure(run)
 		if run.Duration > 0 {
-			probes = len(trafficOutcomes(run))
+			figures = slices.Insert(figures, len(trafficOutcomes(run)),
+				slices.Concat(stepOutcomes(run), survivorOutcomes(run))...)
 		}
-		all = append(all, slices.Insert(measure(run), probes, stepOutcomes(run)...))
+		all = append(all, figures)
 	}
 	return all
 }
@@ -128,17 +136,19 @@ func findFigure(figures []Outcome, id string) *Outcome {
 	return first(figures, func(o *Outcome) bool { return o.id() == id })
 }
 
-// comparableFigures returns the figures of either run, without those that are redundant in both.
+// comparableFigures returns the figures of either run, without those that are redundant in both or misleading in
+// one.
 func comparableFigures(before, now []Outcome) []Outcome {
 	all := slices.Clone(now)
 	for _, figure := range before {
 		if same := findFigure(all, figure.id()); same != nil {
 			same.redundant = same.redundant && figure.redundant
+			same.misleading = same.misleading || figure.misleading
 		} else {
 			all = append(all, figure)
 		}
 	}
-	return slices.DeleteFunc(all, func(o Outcome) bool { return o.redundant })
+	return slices.DeleteFunc(all, func(o Outcome) bool { return o.redundant || o.misleading })
 }
 
 // amountsOf returns the values of a figure in the runs that have it.
@@ -151,8 +161,8 @@ func amountsOf(runs [][]Outcome, figure *Outcome) []Amount {
 				amount.None = notByTheEnd // without what is still wrong, which varies
 			}
 			amounts = append(amounts, amount)
-		} else if figure.Unit == unitResult {
-			amounts = append(amounts, Amount{None: commandNotRun})
+		} else if figure.absent != "" {
+			amounts = append(amounts, Amount{None: figure.absent})
 		}
 	}
 	return amounts
@@ -213,36 +223,46 @@ func (d Difference) large() bool {
 }
 
 // brokeStep reports whether the difference is a step that succeeded before and does not now.
-func (d Difference) brokeStep() bool { return d.Before.None == commandSucceeded }
+func (d Difference) brokeStep() bool { return d.Before.None == stepSucceeded }
 
 // Text writes the difference for people: "writes unavailable: 4 min 30 s before, 2 s now".
 func (d Difference) Text() string {
-	side := func(a Amount, when string) string {
+	side := func(a Amount, end time.Duration) string {
 		switch {
-		case a.None == didNotHappen && when == "before":
-			return "not in the unchanged run"
-		case a.None == didNotHappen:
-			return a.None
+		case a.None == didNotHappen, a.None == notByTheEnd:
+			return "not by the end (" + Clock(end) + ")"
 		case a.None == "" && d.Unit == unitTime && a.Value > 0:
-			return "at " + a.Text(d.Unit) + " " + when
+			return "at " + a.Text(d.Unit)
 		}
-		return a.Text(d.Unit) + " " + when
+		return a.Text(d.Unit)
 	}
-	return d.Name + ": " + side(d.Before, "before") + ", " + side(d.Now, "now")
+	return d.Name + ": " + side(d.Before, d.beforeEnd) + " before, " + side(d.Now, d.nowEnd) + " now"
 }
 
 // Lines returns the comparison for people, in a few lines. The lines in the tone Explain are caveats.
 func (d *Diff) Lines() []Line {
+	if d.identical {
+		return []Line{{Plain, "nothing differs: the scenario has these values already"}}
+	}
 	const most, mostUnconfirmed = 10, 3
-	var lines, unconfirmed []Line
+	var broken, lines, unconfirmed []Line
 	anyConfirmed := slices.ContainsFunc(d.Differences, func(d Difference) bool { return d.Confirmed })
 	for _, difference := range d.Differences {
 		switch {
+		case difference.brokeStep():
+			broken = append(broken, Line{Plain, difference.Text()})
 		case difference.Confirmed, d.Seeds == 1 && difference.large():
 			lines = append(lines, Line{Plain, difference.Text()})
 		case difference.large(), !anyConfirmed:
 			unconfirmed = append(unconfirmed, Line{Explain, difference.Text() + " (may be chance)"})
 		}
+	}
+	if len(broken) > 0 { // first, because an outage may be shorter only because an upgrade did not take place
+		caveat := Line{Loss, "not every step did what it did before, which may explain the following"}
+		if len(lines)+len(unconfirmed) > 0 {
+			broken = append(broken[:min(len(broken), most/2)], caveat)
+		}
+		lines = append(broken, lines...)
 	}
 	if more := len(lines) - most; more > 0 {
 		lines = append(lines[:most], Line{Explain, fmt.Sprintf("and %d more, which -o json lists", more)})
@@ -251,15 +271,12 @@ func (d *Diff) Lines() []Line {
 		lines = append(lines, Line{Plain, "no clear difference in outages, recovery times or the success of commands"})
 	}
 	lines = append(lines, unconfirmed[:min(len(unconfirmed), mostUnconfirmed)]...)
-	if slices.ContainsFunc(d.Differences, Difference.brokeStep) {
-		lines = append(lines, Line{Explain, "a step no longer succeeds, so the rest may not be the same experiment"})
-	}
 	switch {
 	case len(d.Differences) == 0:
 	case d.Seeds == 1:
 		lines = append(lines, Line{Explain, "from one run of each; ksim run --runs 5 tells effects from chance"})
-	case d.Medians:
-		lines = append(lines, Line{Explain, fmt.Sprintf("medians of %d runs of each", d.Seeds)})
+	case d.Medians > 1:
+		lines = append(lines, Line{Explain, fmt.Sprintf("medians of %d runs of each", d.Medians)})
 	}
 	return lines
 }

@@ -23,9 +23,9 @@ func runsWithOutages(seconds ...int) []*Run {
 	return runs
 }
 
-func textOfDiff(before, now []*Run, medians bool) string {
+func textOfDiff(before, now []*Run, shown int) string {
 	var lines []string
-	for _, line := range newDiff(before, now, medians).Lines() {
+	for _, line := range newDiff(before, now, shown).Lines() {
 		lines = append(lines, strings.ReplaceAll(line.Text, layout.NBSP, " "))
 	}
 	return strings.Join(lines, "\n")
@@ -34,18 +34,18 @@ func textOfDiff(before, now []*Run, medians bool) string {
 func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 	before := runsWithOutages(20, 22, 18, 25, 21)
 	assert.Equal(t, "writes unavailable: 20 s before, 15 s now",
-		textOfDiff(before, runsWithOutages(15, 17, 14, 12, 16), false))
+		textOfDiff(before, runsWithOutages(15, 17, 14, 12, 16), 1))
 	assert.Equal(t, "no clear difference in outages, recovery times or the success of commands\n"+
 		"writes unavailable: 20 s before, 15 s now (may be chance)",
-		textOfDiff(before, runsWithOutages(15, 17, 19, 12, 16), false))
+		textOfDiff(before, runsWithOutages(15, 17, 19, 12, 16), 1))
 	assert.Equal(t, "writes unavailable: 21 s before, 15 s now\nmedians of 5 runs of each",
-		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), true))
+		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), 5))
 }
 
 func TestAComparisonOfSingleRunsSaysSo(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
 		"from one run of each; ksim run --runs 5 tells effects from chance",
-		textOfDiff(runsWithOutages(270), runsWithOutages(2), false))
+		textOfDiff(runsWithOutages(270), runsWithOutages(2), 1))
 }
 
 func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
@@ -53,6 +53,18 @@ func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
 	for _, run := range before {
 		run.Steps = []runner.StepResult{{Command: "fault crash cp-2", T: time.Minute, Ended: time.Minute, Line: 7}}
 	}
-	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, was not run now\n"+
-		"a step no longer succeeds, so the rest may not be the same experiment", textOfDiff(before, now, false))
+	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not begin now", textOfDiff(before, now, 1))
+}
+
+func TestAFailureInsideAStepComesBeforeWhatItMayExplain(t *testing.T) {
+	before, now := runsWithOutages(60, 61), runsWithOutages(1, 2)
+	step := runner.StepResult{Command: "etcdutl snapshot restore a.db\nsync", T: time.Minute, Ended: time.Minute, Line: 7}
+	for i := range before {
+		before[i].Steps = []runner.StepResult{step}
+		now[i].Steps = []runner.StepResult{step}
+		now[i].Steps[0].FailedCommands = []string{"etcdutl snapshot restore"}
+	}
+	assert.Equal(t, "step at 1:00 (etcdutl snapshot restore): succeeded before, failed in part now\n"+
+		"not every step did what it did before, which may explain the following\n"+
+		"writes unavailable: 60 s before, 1 s now", textOfDiff(before, now, 1))
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
 
@@ -25,6 +24,7 @@ const (
 const (
 	didNotHappen = "not in this run"
 	neverShort   = "never short of pods"
+	wantsNoPods  = "asks for no pods"
 	notByTheEnd  = "not by the end"
 )
 
@@ -34,15 +34,18 @@ type Outcome struct {
 	Unit string `json:"unit"` // time, span, latency or count
 	Amount
 
-	key       string // identifies the figure in other runs of the scenario, if Name does not
-	redundant bool   // another figure says the same, or it varies too much to be worth a line in a short comparison
+	key    string // identifies the figure in other runs of the scenario, if Name does not
+	absent string // the text for a run that lacks the figure; "": such runs cannot be compared
+	// misleading is set if the figure is true but would be misread beside that of another run.
+	misleading bool
+	redundant  bool // another figure says the same, or it varies too much to be worth a line in a short comparison
 }
 
 func (o *Outcome) id() string { return cmp.Or(o.key, o.Name) }
 
 // trivial reports whether the figure only says that nothing went wrong.
 func (o *Outcome) trivial() bool {
-	return o.Amount == Amount{} || o.None == didNotHappen || o.None == neverShort
+	return o.Amount == Amount{} || o.None == didNotHappen || o.None == neverShort || o.None == wantsNoPods
 }
 
 // Amount is the value of a figure. Times are in seconds.
@@ -102,7 +105,8 @@ func latencyOutcomes(run *Run) []Outcome {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
 			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, Outcome{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				Amount: Amount{Value: p.took.Seconds()}, redundant: !telling})
+				Amount: Amount{Value: p.took.Seconds()}, redundant: !telling,
+				misleading: probe.Failed > probe.OK/10}) // only successful requests count, so failures look fast
 		}
 	}
 	return all
@@ -128,10 +132,13 @@ func (m *memory) nodeOutcomes() []Outcome {
 	if eviction != nil {
 		evicted = Amount{Value: m.since(eviction.T).Seconds()}
 	}
+	marked := countOutcome("nodes marked NotReady", len(notReady))
+	// Without a controller manager, a dead node stays Ready, and the run would look better for it.
+	marked.misleading = m.timeWithoutLeader("kube-controller-manager").Value > time.Minute.Seconds()
 	return []Outcome{
 		{Name: "first worker marked NotReady", Unit: unitTime, Amount: noticed},
 		{Name: "first pod evicted from a lost node", Unit: unitTime, Amount: evicted},
-		countOutcome("nodes that were NotReady", len(notReady)),
+		marked,
 	}
 }
 
@@ -150,6 +157,9 @@ func (m *memory) workloadOutcomes() []Outcome {
 	var all []Outcome
 	for w := range each(m.run.After.Workloads) {
 		complete := Amount{None: neverShort}
+		if w.Wanted == 0 { // as a DaemonSet for which no node is fit
+			complete = Amount{None: wantsNoPods}
+		}
 		if shortages := m.shortages(w); len(shortages) > 0 {
 			complete = Amount{None: notByTheEnd}
 			if end := shortages[len(shortages)-1].To; end != Never {
@@ -191,13 +201,7 @@ func (m *memory) controlPlaneOutcomes() []Outcome {
 			Amount: m.timeWithout("address", func(state string) bool { return state != "" })},
 	}
 	for _, component := range components {
-		var without Amount
-		for _, p := range m.periods("leader", component) {
-			without.AtLeast = p.State == ""
-			if p.State == "" {
-				without.Value += (p.To - p.From).Seconds()
-			}
-		}
+		without := m.timeWithoutLeader(component)
 		outcome := Outcome{Name: properName(component) + " without a leader", Unit: unitSpan, Amount: without}
 		if component == "kube-scheduler" { // which usually shares the fate of the controller manager, just before it
 			manager := all[len(all)-1].Value
@@ -206,6 +210,18 @@ func (m *memory) controlPlaneOutcomes() []Outcome {
 		all = append(all, outcome)
 	}
 	return append(all, countOutcome("takeovers by another controller manager", m.takeovers("kube-controller-manager")))
+}
+
+// timeWithoutLeader returns how long a component had no leader.
+func (m *memory) timeWithoutLeader(component string) Amount {
+	var without Amount
+	for _, p := range m.periods("leader", component) {
+		without.AtLeast = p.State == ""
+		if p.State == "" {
+			without.Value += (p.To - p.From).Seconds()
+		}
+	}
+	return without
 }
 
 // takeovers returns how often another machine became the leader of a component.
@@ -261,28 +277,34 @@ func recoveryOutcome(run *Run) Outcome {
 	return Outcome{Name: "all is well again", Unit: unitTime, Amount: well}
 }
 
-// Results of commands.
+// Results of steps.
 const (
-	commandSucceeded  = "succeeded"
-	commandFailed     = "failed"
-	commandUnfinished = "did not finish"
-	commandNotRun     = "was not run"
+	stepSucceeded    = "succeeded"
+	stepPartlyFailed = "failed in part"
+	stepFailed       = "failed"
+	stepUnfinished   = "did not finish"
+	stepNotBegun     = "did not begin"
 )
 
-// stepOutcomes returns how each step of the scenario ended, and how long it took if it succeeded.
+// stepOutcomes returns how each step of the scenario ended, and how long it took if all of it succeeded.
 func stepOutcomes(run *Run) []Outcome {
 	var all []Outcome
 	for _, step := range run.Steps {
-		key, name := "step "+strconv.Itoa(step.Line), stepLabel(&step)
-		result := commandFailed
-		switch step.Exit {
-		case 0:
-			result = commandSucceeded
-		case -1:
-			result = commandUnfinished
+		result, command := stepSucceeded, step.Command
+		if len(step.FailedCommands) > 0 {
+			result, command = stepPartlyFailed, step.FailedCommands[0]
 		}
-		all = append(all, Outcome{Name: name, Unit: unitResult, Amount: Amount{None: result}, key: key})
-		if step.Exit == 0 {
+		switch {
+		case step.Exit == -1:
+			result = stepUnfinished
+		case step.Exit != 0:
+			result = stepFailed
+		}
+		key := "step " + strconv.Itoa(step.Line)
+		name := "step at " + Clock(step.T) + " (" + abbreviate(command) + ")"
+		all = append(all, Outcome{Name: name, Unit: unitResult, Amount: Amount{None: result}, key: key,
+			absent: stepNotBegun})
+		if result == stepSucceeded {
 			all = append(all, Outcome{Name: name + " took", Unit: unitSpan, key: key + " took",
 				Amount: Amount{Value: (step.Ended - step.T).Seconds()}})
 		}
@@ -290,18 +312,28 @@ func stepOutcomes(run *Run) []Outcome {
 	return all
 }
 
-// stepLabel names a step by its time and the beginning of its command: the step at 2:00 (kubectl get pods).
-func stepLabel(step *runner.StepResult) string {
-	const longest = 28 // with the result, this mostly fits on a line of 80 columns
+// abbreviate returns the first words of a command.
+func abbreviate(command string) string {
+	const longest = 28 // with the rest of a difference, this mostly fits on a line of 80 columns
 	text := ""
-	for word := range strings.FieldsSeq(FirstLine(step.Command)) {
+	for word := range strings.FieldsSeq(FirstLine(command)) {
 		if text != "" && len(text)+1+len(word) > longest {
 			break
 		}
 		text = strings.TrimSpace(text + " " + word)
 	}
-	if text != step.Command {
+	if text != command {
 		text += " ..."
 	}
-	return "step at " + Clock(step.T) + " (" + text + ")"
+	return text
+}
+
+// survivorOutcomes returns which workloads exist at the end.
+func survivorOutcomes(run *Run) []Outcome {
+	var all []Outcome
+	for _, w := range run.After.Workloads {
+		all = append(all, Outcome{Name: w.Name + " at the end", Unit: unitResult, Amount: Amount{None: "existed"},
+			key: w.Namespace + "/" + w.Name + " exists", absent: "did not exist"})
+	}
+	return all
 }

@@ -72,6 +72,7 @@ type Run struct {
 	Traffic      []runner.TrafficResult
 	Guidance     []runner.Crossing
 
+	Changed    string   // the changed settings, as Scenario.ChangesText writes them
 	Remarks    []string // what else the changed settings have changed
 	Warnings   []string // about changed settings that have no effect
 	Diff       *Diff    // against the unchanged scenario; nil if there is no comparison
@@ -448,7 +449,9 @@ func Of(r *runner.Run, result *runner.Result, recorder *Recorder) *Run {
 		Passed: result.Verdict != runner.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
 		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().Told(), Log: r.Kernel.Trace(), Result: result}
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // Clean changes them
-	run.Unjudged, run.Remarks = !s.Judged(), slices.Clone(s.Remarks)
+	run.Unjudged = !s.Judged()
+	run.Changed = s.ChangesText()
+	run.Remarks = slices.Clone(s.Remarks)
 	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
 	run.Notes = upTo(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
 	recorder.Fill(run)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -99,7 +100,7 @@ func gather(m *memory, done *acts) (scenes []*Scene) {
 		who, said := t.subject(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
 		if t == &plain || t == &podLife { // a container crashes again and again, a service comes and goes
-			said = of + e.Object + sentence(e)
+			said = of + e.Object + timestamp.ReplaceAllString(sentence(e), "")
 		}
 		s := told[said]
 		if s == nil || e.T.Sub(s.last()) > loopWindow {
@@ -117,6 +118,9 @@ func gather(m *memory, done *acts) (scenes []*Scene) {
 	}
 	return scenes
 }
+
+// timestamp matches the times in a program's message, which make each repetition of an error look new.
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
 // loopWindow is how long after something happened it happens again rather than anew. The longest back-off of containers
 // and images is five minutes.

@@ -32,6 +32,7 @@ type Figure struct {
 	Mean   float64 `json:"mean"`
 
 	latency bool // it is the time of a request
+	outcome bool // it is one of Outcomes
 }
 
 // Spread measures runs of one scenario with different seeds: when each expectation was decided, when each step ran,
@@ -197,7 +198,7 @@ func (s Style) fill(w io.Writer, name string, data any) {
 func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
 	figures := Spread(runs)
 	if runs[0].Unjudged { // nothing is expected of its steps
-		figures = only(figures, Figure.OfTraffic)
+		figures = append(outcomeSpread(runs), only(figures, Figure.OfTraffic)...)
 	}
 	style.fill(w, "spread", struct {
 		Runs    []*Run
@@ -206,8 +207,31 @@ func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
 	}{runs, figures, wall})
 }
 
-// OfTraffic reports whether the figure says what a probe met.
-func (f Figure) OfTraffic() bool { return strings.HasPrefix(f.Name, "traffic ") }
+// outcomeSpread returns the spread of each time, length of time and count that all of the runs have.
+func outcomeSpread(runs []*Run) []Figure {
+	measured := figuresOf(runs)
+	var figures []Figure
+	for _, outcome := range Outcomes(runs[0]) {
+		amounts := amountsOf(measured, &outcome)
+		if outcome.Unit == unitLatency || outcome.redundant || len(amounts) < len(runs) ||
+			slices.ContainsFunc(amounts, func(a Amount) bool { return a.None != "" }) {
+			continue
+		}
+		figure := Figure{Name: outcome.Name, Unit: "s", outcome: true}
+		if outcome.Unit == unitCount {
+			figure.Unit = ""
+		}
+		var values []float64
+		for _, amount := range amounts {
+			values = append(values, amount.Value)
+		}
+		figures = append(figures, figure.of(values))
+	}
+	return figures
+}
+
+// OfTraffic reports whether the figure is a measurement, such as what a probe met, and no expectation or step.
+func (f Figure) OfTraffic() bool { return f.outcome || strings.HasPrefix(f.Name, "traffic ") }
 
 // Verdict says whether the expectation held in all runs.
 func (f Figure) Verdict(runs []*Run) string {

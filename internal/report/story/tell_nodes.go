@@ -105,7 +105,7 @@ func (m *memory) newLeader(e *sim.Event) string {
 	if since == nil || m.counts(e, since) == since.T {
 		return ""
 	}
-	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", took.State,
+	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", e.Machine,
 		Clock(m.since(took.T)))
 }
 

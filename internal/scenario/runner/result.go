@@ -100,6 +100,8 @@ type StepResult struct {
 	Event  sim.EventID   `json:"-"`
 	Ended  time.Duration `json:"-"`
 	Failed string        `json:"-"` // why it did not go as it should; "" if it did
+	// FailedCommands are the top-level commands of the script whose exit status was not 0.
+	FailedCommands []string `json:"-"`
 	// Line is the step's line in the scenario's file. It identifies the step in runs with different settings.
 	Line int `json:"-"`
 }

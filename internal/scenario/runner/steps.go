@@ -227,6 +227,7 @@ func (q *sequence) ended(run *stepRun, result shell.Result) {
 	run.result.Ended = q.run.Now()
 	run.result.Exit, run.result.Stdout, run.result.Stderr = result.Exit, result.Stdout, result.Stderr
 	run.result.Screen = run.session.Screen()
+	run.result.FailedCommands = run.session.FailedCommands()
 	said := scenario.FirstLine(result.Stdout + result.Stderr)
 	if said != "" {
 		said = ": " + said

@@ -88,8 +88,9 @@ func (o *Driver) Live(word string, realTime bool) Input {
 // Play plays the scenario that a word means up to the time that it names.
 func (o *Driver) Play(word string) *session.Session {
 	o.Learner = true
-	if moment := MomentOf(word); !o.Watched && !moment.Timed && len(moment.Set)+len(o.Set) > 0 {
-		o.AsWritten = isBuiltinDrill(moment.Word) // a drill keeps its task and its grades
+	moment := MomentOf(word)
+	if set := slices.Concat(moment.Set, o.Set); !o.Watched && !moment.Timed && len(set) > 0 {
+		o.AsWritten = staysADrill(moment.Word, set)
 	}
 	in := o.Load(word)[0]
 	Refuse(in.Sealed() && (o.Watched || in.Moment.Timed),
@@ -104,13 +105,23 @@ func (o *Driver) Play(word string) *session.Session {
 	return o.Open(in)
 }
 
-// isBuiltinDrill reports whether a scenario of the library has that name and is a drill.
-func isBuiltinDrill(name string) bool {
+// staysADrill reports whether name is a built-in drill of which set, a list of NAME=VALUE, changes only parameters.
+// With another cluster, its task might describe a failure that does not happen.
+func staysADrill(name string, set []string) bool {
 	from, err := scenario.Builtin(name)
 	if err != nil {
 		return false
 	}
 	from.Vetted = true
-	scenario, err := scenario.Parse(from)
-	return err == nil && drill.Is(scenario)
+	s, err := scenario.Parse(from)
+	if err != nil || !drill.Is(s) {
+		return false
+	}
+	for _, setting := range set {
+		changed, _, _ := strings.Cut(setting, "=")
+		if !s.HasParam(changed) {
+			return false
+		}
+	}
+	return true
 }

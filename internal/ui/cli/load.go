@@ -237,6 +237,10 @@ func paramsOf(set []string) (params []scenario.Param) {
 			IsFile(value) {
 			value = findTopology(value).Value
 		}
+		for _, earlier := range params {
+			Refuse(earlier.Name == name && earlier.Value != value, "--set: %s is set twice; to try several values, "+
+				"use ksim sweep with --set %[1]s=A,B", name)
+		}
 		params = append(params, scenario.Param{Name: name, Value: value})
 	}
 	return params

@@ -195,6 +195,7 @@ type named struct {
 
 // changed is the part of a document that is about changed settings.
 type changed struct {
+	Changed    string      `json:"changed,omitempty"`
 	Remarks    []string    `json:"remarks,omitempty"`
 	Comparison *story.Diff `json:"comparison,omitempty"`
 }
@@ -207,7 +208,7 @@ func (o *Run) documents(groups [][]*story.Run) (all []any) {
 		if len(groups) > 1 {
 			file = g[0].File
 		}
-		changes := changed{Remarks: g[0].Remarks, Comparison: g[0].Diff}
+		changes := changed{Changed: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
 				all = append(all, named{File: file, Result: run.Result, changed: changes})

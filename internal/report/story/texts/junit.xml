@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="ksim" tests="{{len all}}" failures="{{failures all}}">
 {{- range $run := .}}{{$cases := cases .}}
-  <testsuite name="{{xml .Name}} (seed {{.Seed}})"{{with .File}} file="{{xml .}}"{{end}} tests="{{len $cases}}" failures="{{failures $cases}}" time="{{seconds .Duration}}">
+  <testsuite name="{{xml .Name}} ({{with .Changed}}{{xml .}}, {{end}}seed {{.Seed}})"{{with .File}} file="{{xml .}}"{{end}} tests="{{len $cases}}" failures="{{failures $cases}}" time="{{seconds .Duration}}">
 {{- with .Traffic}}
     <properties>
 {{- range .}}
