@@ -44,11 +44,11 @@ const goesOn = "the session goes on"
 const comparison = "ksim topology compare"
 
 // slow matches quotes that take seconds each.
-var slow = regexp.MustCompile(`^output of ksim (?:whatif|run lose) `)
+var slow = regexp.MustCompile(`^output of ksim whatif `)
 
 var comparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
 
-const recordedRuns = "studies/recorded.jsonl.gz"
+const recordedRuns = "../../internal/ui/studies/recorded.jsonl.gz"
 
 // decided returns what the comparisons of the site print, by their commands. They rest on recorded runs, so the
 // recording must have every run that they need. With -comparisons, it must also be what the simulation does today.
