@@ -32,7 +32,9 @@ func (f *Future[T]) Resolve(value T, err error) {
 	if f.done {
 		return
 	}
-	f.done, f.value, f.err = true, value, err
+	f.done = true
+	f.value = value
+	f.err = err
 	if f.waiter != nil {
 		f.waiter.wake()
 	}
@@ -42,7 +44,9 @@ func (f *Future[T]) Resolve(value T, err error) {
 	for _, c := range f.then {
 		c.scope.After(0, "future", func() { c.fn(value, err) })
 	}
-	f.waiter, f.others, f.then = nil, nil, nil
+	f.waiter = nil
+	f.others = nil
+	f.then = nil
 }
 
 // Hand is Resolve for the last thing that a callback does: the process that waits, if it is the only one, goes on
@@ -52,7 +56,9 @@ func (f *Future[T]) Hand(value T, err error) {
 		f.Resolve(value, err)
 		return
 	}
-	f.done, f.value, f.err = true, value, err
+	f.done = true
+	f.value = value
+	f.err = err
 	p := f.waiter
 	f.waiter = nil
 	p.wakeWithin()
@@ -127,7 +133,8 @@ func (q *Queue[T]) Get(p *Proc, within time.Duration) (value T, ok bool) {
 	for len(q.items) == 0 {
 		left := within
 		if within >= 0 {
-			if left = deadline.Sub(p.Now()); left < 0 {
+			left = deadline.Sub(p.Now())
+			if left < 0 {
 				return value, false
 			}
 		}

@@ -233,7 +233,8 @@ func (k *Kernel) coroutine() *coroutine {
 	}
 	c, busy := &coroutine{kernel: k}, len(k.coroutines) < busyCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
-		if c.yield = yield; busy {
+		c.yield = yield
+		if busy {
 			growStack(0)
 		}
 		for {
@@ -269,7 +270,10 @@ func (c *coroutine) runBody() {
 			k.failure = &Panic{Value: v, Where: p.scope.Path() + " (process " + p.name + ")", At: k.now, Seed: k.seed,
 				Stack: debug.Stack()}
 		}
-		p.ended, p.co, c.proc, p.task = true, nil, nil, nil
+		p.ended = true
+		p.co = nil
+		c.proc = nil
+		p.task = nil
 		if !p.scope.alive { // those who are to be unwound have it on their list
 			c.own = nil
 		}

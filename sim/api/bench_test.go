@@ -29,7 +29,10 @@ func testPod() *corev1.Pod {
 func storedPod() *corev1.Pod {
 	pod := testPod()
 	now := metav1.Unix(1767225600, 0)
-	pod.UID, pod.CreationTimestamp, pod.ResourceVersion, pod.Spec.NodeName = "uid-1", now, "42", "worker-1"
+	pod.UID = "uid-1"
+	pod.CreationTimestamp = now
+	pod.ResourceVersion = "42"
+	pod.Spec.NodeName = "worker-1"
 	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, StartTime: &now, QOSClass: corev1.PodQOSBurstable}
 	for _, t := range []corev1.PodConditionType{corev1.PodScheduled, corev1.PodInitialized, corev1.ContainersReady,
 		corev1.PodReady} {

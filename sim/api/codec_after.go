@@ -68,7 +68,9 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 		if number <= last || int(number) >= len(fields) || fields[number] < 0 || count+countBefore == 0 {
 			return errIrregular
 		}
-		is, was, last = is[len(now):], was[len(before):], number
+		is = is[len(now):]
+		was = was[len(before):]
+		last = number
 		if bytes.Equal(now, before) {
 			continue
 		}
@@ -80,7 +82,8 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 			c.numbersFields(field.Type().Elem()):
 			err = c.decodeItems(field, now, before)
 		default:
-			if field.SetZero(); field.Kind() == reflect.Slice && count > 1 {
+			field.SetZero()
+			if field.Kind() == reflect.Slice && count > 1 {
 				field.Grow(count)
 			}
 			err = into.Addr().Interface().(message).Unmarshal(now)

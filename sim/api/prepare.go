@@ -228,7 +228,9 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	case *corev1.Pod:
 		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" { // it changes nothing else
 			list := o.Spec.EphemeralContainers
-			o.Spec, o.Labels, o.Annotations = was.Spec, was.Labels, was.Annotations
+			o.Spec = was.Spec
+			o.Labels = was.Labels
+			o.Annotations = was.Annotations
 			o.Spec.EphemeralContainers = list
 		}
 	case *appsv1.Deployment:

@@ -114,7 +114,8 @@ func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource s
 		version := u.GetResourceVersion()
 		u.Object = old.DeepCopy().Object
 		u.SetResourceVersion(version)
-		if delete(u.Object, "status"); has {
+		delete(u.Object, "status")
+		if has {
 			u.Object["status"] = status
 		}
 	default:

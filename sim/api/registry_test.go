@@ -81,7 +81,9 @@ func TestEveryResourceIsFoundByAllItsNames(t *testing.T) {
 
 func TestObjectsAreNamedAsTheTraceNamesThem(t *testing.T) {
 	pod := &corev1.Pod{}
-	pod.Name, pod.Namespace, pod.ResourceVersion = "web-1", "default", "42"
+	pod.Name = "web-1"
+	pod.Namespace = "default"
+	pod.ResourceVersion = "42"
 	assert.Equal(t, "pod/default/web-1", EventName(pod))
 	assert.Equal(t, "node/worker-1", ResourceEventName(Nodes, "ignored", "worker-1"))
 	assert.Equal(t, int64(42), Revision(pod))

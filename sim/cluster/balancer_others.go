@@ -21,7 +21,9 @@ func (c *Cluster) installLocalProxy(h *host, program string) {
 		config.ConnectTimeout = time.Second
 		h.write(balancer.NginxPath, []byte(config.NginxText()))
 	case "haproxy": // kubespray's haproxy.cfg.j2
-		config.ConnectTimeout, config.CheckTimeout, config.Retries = 30*time.Second, 30*time.Second, 5
+		config.ConnectTimeout = 30 * time.Second
+		config.CheckTimeout = 30 * time.Second
+		config.Retries = 5
 		h.write(balancer.HAProxyPath, []byte(config.Text()))
 	default:
 		h.write(balancer.K3sPath, []byte(config.K3sText()))

@@ -62,7 +62,8 @@ type scriptShell struct {
 // Run implements keepalived.Shell.
 func (s scriptShell) Run(proc *sim.Proc, command string) int {
 	env, find := program.NewEnvironment(s.cluster.tools.Host, s.machine), s.cluster.tools.OfMachine
-	if env.Routine = true; find == nil {
+	env.Routine = true
+	if find == nil {
 		find = func(name string) *program.Program { return userland.Find(proc.Kernel(), name) }
 	}
 	return bash.New(env, find).Script(proc, command,
@@ -82,7 +83,9 @@ func (c *Cluster) installKubeVIP(h *host) {
 	lb, config := c.spec.LoadBalancer, kubevip.Defaults()
 	config.Address, config.Balance = sharedIP, lb.Balance
 	e := &config.Election
-	e.LeaseDuration, e.RenewDeadline, e.RetryPeriod = lb.Lease.Duration, lb.Lease.RenewDeadline, lb.Lease.RetryPeriod
+	e.LeaseDuration = lb.Lease.Duration
+	e.RenewDeadline = lb.Lease.RenewDeadline
+	e.RetryPeriod = lb.Lease.RetryPeriod
 	h.write(phases.ManifestDir+"/kube-vip.yaml", config.Manifest())
 }
 

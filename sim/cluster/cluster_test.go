@@ -91,7 +91,8 @@ func start(t testing.TB, seed uint64, s *spec.Cluster) *Cluster {
 			continue
 		}
 		last = changes.Total
-		if lacks = settled(c); lacks == "" {
+		lacks = settled(c)
+		if lacks == "" {
 			return c
 		}
 	}

@@ -39,7 +39,8 @@ func (w *world) seats() []seat {
 			return
 		}
 		m := &w.members[i]
-		if taken.machine = m.Machine; m.seat == entry.ID && m.Up && m.id == w.clusterID {
+		taken.machine = m.Machine
+		if m.seat == entry.ID && m.Up && m.id == w.clusterID {
 			taken.running = m
 		}
 		w.seated[i] = taken
@@ -114,7 +115,9 @@ func (w *world) readEtcd() truth.Etcd {
 			*m = s.running.Member
 			e.Term, e.ClusterID = max(e.Term, m.Term), w.clusterName
 		}
-		m.Name, m.Machine, m.Connected = s.name, s.machine, w.hear(s.running, center)
+		m.Name = s.name
+		m.Machine = s.machine
+		m.Connected = w.hear(s.running, center)
 	}
 	for i := range e.Members {
 		if m := &e.Members[i]; m.Role == "leader" && m.Term == e.Term {
@@ -174,7 +177,9 @@ func (w *world) etcdMoved() {
 // chooseCluster finds the etcd cluster that counts when members are of several: the one with a leader, of these the one
 // that the API servers use, else the one that counted before, else the first.
 func (w *world) chooseCluster() {
-	best, chosen, used := 0, w.clusterID, w.usedCluster()
+	best := 0
+	chosen := w.clusterID
+	used := w.usedCluster()
 	w.leader = -1
 	for i := range w.members {
 		m, worth := &w.members[i], 1
@@ -199,7 +204,9 @@ func (w *world) chooseCluster() {
 		}
 	}
 	if chosen != w.clusterID {
-		w.clusterID, w.clusterName, w.looked = chosen, strconv.FormatUint(chosen, 16), 0
+		w.clusterID = chosen
+		w.clusterName = strconv.FormatUint(chosen, 16)
+		w.looked = 0
 		w.etcdMoved()
 	}
 }

@@ -19,7 +19,9 @@ import (
 // somebody has who is told only of changes.
 func TestListingFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l, model, revision := &listing{first: 1}, map[string]int64{}, int64(0)
+		l := &listing{first: 1}
+		model := map[string]int64{}
+		revision := int64(0)
 		told, position := map[string]bool{}, uint64(0)
 		decode := func(kv, was *mvcc.KeyValue, before api.Object) api.Object {
 			require.Equal(t, was == nil, before == nil)
@@ -33,7 +35,8 @@ func TestListingFollowsChanges(t *testing.T) {
 				revision++
 				key := rapid.SampledFrom([]string{"a", "b", "c", "d", "e", "f", "g", "h"}).Draw(t, "key")
 				kv := &mvcc.KeyValue{Key: []byte(key), ModRevision: revision, Version: 1}
-				if delete(model, key); rapid.Bool().Draw(t, "deleted") {
+				delete(model, key)
+				if rapid.Bool().Draw(t, "deleted") {
 					kv.Version = 0
 				} else {
 					model[key] = revision
@@ -53,7 +56,8 @@ func TestListingFollowsChanges(t *testing.T) {
 			require.Len(t, l.stored, len(have))
 			changes, now, known := l.since(position)
 			require.Equal(t, position != 0, known)
-			if position = now; !known {
+			position = now
+			if !known {
 				for _, name := range have {
 					told[name] = true
 				}

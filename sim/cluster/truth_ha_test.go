@@ -124,8 +124,9 @@ func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
 		f.watches(r)
 		f.takenOver(r, 0)
 		f.at(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		leader, kcm, scheduler := r.world.Etcd().Leader, r.world.Holder("kube-controller-manager"),
-			r.world.Holder("kube-scheduler")
+		leader := r.world.Etcd().Leader
+		kcm := r.world.Holder("kube-controller-manager")
+		scheduler := r.world.Holder("kube-scheduler")
 		back := r.back(lost)
 		r.wait(40 * time.Second)
 		f.returned(r, lost, back)

@@ -25,7 +25,9 @@ import (
 // twoManagers is the smallest cluster in which a lock changes hands.
 func twoManagers() *spec.Cluster {
 	s := specOf(spec.External, spec.Systemd, 0)
-	s.ControlPlanes, s.Etcd, s.Zones = 2, 1, nil
+	s.ControlPlanes = 2
+	s.Etcd = 1
+	s.Zones = nil
 	return s
 }
 

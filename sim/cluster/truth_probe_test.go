@@ -104,7 +104,9 @@ func (r *rig) probe(name, addr string) *probe {
 
 func (p *probe) send(t *hardware.Transport, done func(error)) {
 	request := p.request()
-	request.User, request.UserAgent, request.Within = "kubernetes-admin", "probe", probeLimit
+	request.User = "kubernetes-admin"
+	request.UserAgent = "probe"
+	request.Within = probeLimit
 	began := p.rig.kernel.Now()
 	t.Start(p.addr, request, probeLimit, func(resp any, err error) {
 		one := try{began: began, ended: p.rig.kernel.Now(), err: err}
@@ -234,7 +236,9 @@ func (p *probe) gap(from, to float64) (length, began float64) {
 
 func (p *probe) summary() string {
 	texts := map[string]int{}
-	first, last, n := 0.0, 0.0, 0
+	first := 0.0
+	last := 0.0
+	n := 0
 	for _, one := range p.tries {
 		if one.err != nil {
 			if n == 0 {

@@ -107,7 +107,9 @@ func (c *restClient) Scope() *sim.Scope { return c.process.Scope() }
 // Do sends a request and waits for its answer.
 func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	e := c.spares.awaited.Take()
-	e.client, e.request, e.done = c, c.identify(r), &e.answer
+	e.client = c
+	e.request = c.identify(r)
+	e.done = &e.answer
 	e.start()
 	resp, err := e.answer.Await(p, sim.Forever) // the request has its own deadline
 	e.stop()
@@ -118,7 +120,10 @@ func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 // Start sends a request; done is called once with the answer.
 func (c *restClient) Start(r *api.Request, done func(*api.Response, error)) {
 	e := c.spares.started.Take()
-	e.client, e.request, e.done, e.unknown = c, c.identify(r), callback(done), true
+	e.client = c
+	e.request = c.identify(r)
+	e.done = callback(done)
+	e.unknown = true
 	e.start()
 }
 
@@ -133,12 +138,17 @@ func (c *restClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(e
 func (c *restClient) identify(r *api.Request) *api.Request {
 	c.process.Kernel().Because(c.config.Cause)
 	if r.User == "" {
-		r.User, r.Groups, r.Token, r.As = c.config.User, c.config.Groups, c.config.Token, c.config.As
+		r.User = c.config.User
+		r.Groups = c.config.Groups
+		r.Token = c.config.Token
+		r.As = c.config.As
 	}
 	if r.UserAgent == "" {
 		r.UserAgent = c.config.UserAgent
 	}
-	r.Authority, r.Expires, r.Machine = c.config.Authority, c.config.Expires, c.process.Machine().Name
+	r.Authority = c.config.Authority
+	r.Expires = c.config.Expires
+	r.Machine = c.process.Machine().Name
 	return r
 }
 

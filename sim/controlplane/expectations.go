@@ -90,7 +90,8 @@ func Parallel(p *sim.Proc, n int, fn func(p *sim.Proc, i int) error) (succeeded 
 	for i := range n {
 		p.Scope().Go("parallel", func(p *sim.Proc) {
 			errs[i] = fn(p, i)
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				done.Resolve(struct{}{}, nil)
 			}
 		})

@@ -178,7 +178,8 @@ func WaitForSync(p *sim.Proc, informers ...Syncer) {
 		}
 		missing++
 		inf.OnSync(func() {
-			if missing--; missing == 0 {
+			missing--
+			if missing == 0 {
 				all.Resolve(struct{}{}, nil)
 			}
 		})
@@ -289,7 +290,8 @@ func (inf *Informer[T]) watch() {
 	generation := inf.generation
 	inf.watchStart, inf.watchEvents = inf.kernel.Now(), 0
 	timeout := inf.timeout
-	if inf.timeout = 0; timeout == 0 {
+	inf.timeout = 0
+	if timeout == 0 {
 		timeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
 	}
 	inf.cancel = inf.client.Watch(&api.Request{

@@ -176,7 +176,8 @@ func (k *kubeconfig) identify(found *ClientConfig) {
 		} else if len(u.User.Certificate) == 0 {
 			found.Token = u.User.Token
 		}
-		if found.TokenFile = u.User.TokenFile; found.TokenFile != "" {
+		found.TokenFile = u.User.TokenFile
+		if found.TokenFile != "" {
 			found.Authority, found.Expires = "", 0 // beside its token a pod has the certificate of its cluster's authority
 		}
 		return

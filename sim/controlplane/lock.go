@@ -229,8 +229,9 @@ func LockHolder(object api.Object) string {
 func writeLease(object api.Object, record LeaderElectionRecord) {
 	lease, ok := object.(*coordinationv1.Lease)
 	sim.Assert(ok, "a lease lock holds a %T", object)
-	holder, seconds, transitions := record.HolderIdentity, int32(record.LeaseDuration/time.Second),
-		int32(record.Transitions)
+	holder := record.HolderIdentity
+	seconds := int32(record.LeaseDuration / time.Second)
+	transitions := int32(record.Transitions)
 	lease.Spec.HolderIdentity = &holder
 	lease.Spec.LeaseDurationSeconds = &seconds
 	lease.Spec.LeaseTransitions = &transitions

@@ -70,7 +70,8 @@ func (l *limiter) take(r *api.Request) time.Duration {
 		if r.Resource != nil {
 			group = r.Resource.GVK.GroupVersion()
 		}
-		if bucket = l.groups[group]; bucket == nil {
+		bucket = l.groups[group]
+		if bucket == nil {
 			bucket = newTokenBucket(l.limit)
 			l.groups[group] = bucket
 		}

@@ -192,7 +192,8 @@ func (r *Recorder) enqueue(e *Event, cause sim.EventID) {
 	pending := r.spares.pending.Take()
 	*pending = pendingEvent{eventKey: key, knownEvent: known, version: e.Object.GetResourceVersion(),
 		stamp: metav1.NewTime(now.Truncate(time.Second)), patch: known.count > 1, cause: cause}
-	if r.queued++; r.queued > 1 {
+	r.queued++
+	if r.queued > 1 {
 		r.last.next, r.last = pending, pending
 		return
 	}
@@ -312,7 +313,8 @@ func (r *Recorder) sent(e *pendingEvent, err error) {
 	}
 	r.first = e.next
 	r.spares.pending.Give(e)
-	if r.queued--; r.queued > 0 {
+	r.queued--
+	if r.queued > 0 {
 		r.send()
 	}
 }

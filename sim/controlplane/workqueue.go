@@ -56,7 +56,9 @@ func NewWorkQueue[K comparable](scope *sim.Scope, limits RateLimits) *WorkQueue[
 // Workers are started when there is work and end when there is none: a parked process costs memory, and a queue with
 // nobody waiting looks the same from outside.
 func (q *WorkQueue[K]) Run(name string, workers int, sync func(p *sim.Proc, key K)) {
-	q.name, q.workers, q.sync = name, workers, sync
+	q.name = name
+	q.workers = workers
+	q.sync = sync
 	for i := 0; i < len(q.order); i++ {
 		q.startWorker()
 	}

@@ -69,7 +69,9 @@ func TestWorkQueueProperties(t *testing.T) {
 		k := sim.New(1)
 		defer k.Close()
 		q := NewWorkQueue[int](k.Root(), DefaultRateLimits())
-		running, syncedAt, addedAt := map[int]bool{}, map[int]sim.Time{}, map[int]sim.Time{}
+		running := map[int]bool{}
+		syncedAt := map[int]sim.Time{}
+		addedAt := map[int]sim.Time{}
 		workers := rapid.IntRange(1, 4).Draw(rt, "workers")
 		q.Run("test", workers, func(p *sim.Proc, key int) {
 			if running[key] {

@@ -28,12 +28,14 @@ func (cs *Clients) connect(m *Message) {
 	cs.open = append(cs.open, c)
 	c.Process = cs.machine.Visit("client", func(p *hardware.Process) {
 		p.Dial(m.Address, sim.Forever, func(conn *hardware.Conn, err error) {
-			if c.Conn = conn; err != nil {
+			c.Conn = conn
+			if err != nil {
 				c.connected(err)
 				c.close()
 				return
 			}
-			if c.handle = cs.protocols[m.API](c); !c.silent {
+			c.handle = cs.protocols[m.API](c)
+			if !c.silent {
 				c.connected(nil)
 			}
 		})
@@ -56,7 +58,8 @@ func (c *Connection) connected(err error) {
 func (c *Connection) AwaitGreeting() (greeted func()) {
 	c.silent = true
 	return func() {
-		if c.silent = false; c.handle != nil { // otherwise the greeting has overtaken the end of the dial
+		c.silent = false
+		if c.handle != nil { // otherwise the greeting has overtaken the end of the dial
 			c.connected(nil)
 		}
 	}
@@ -193,7 +196,8 @@ func (c *Call) RealURL(simulated string) string {
 // Client names the program that asks, by the beginning of its User-Agent: kubectl, helm.
 func (c *Call) Client() string {
 	name, _, _ := strings.Cut(c.Header.Get("User-Agent"), "/")
-	switch name = strings.TrimSpace(name); name {
+	name = strings.TrimSpace(name)
+	switch name {
 	case "":
 		return "client"
 	case "grpc-go": // etcdctl does not say its name
@@ -223,7 +227,8 @@ func (c *Call) Changes(request string) {
 		e.Since = conn.began
 	}
 	id := c.scope.Emit(e)
-	if conn.changed = kernel.Now(); e.Since == 0 {
+	conn.changed = kernel.Now()
+	if e.Since == 0 {
 		conn.began = id
 		conn.clients.Changes = append(conn.clients.Changes, Change{c.Message, e.Name})
 	}

@@ -52,9 +52,12 @@ func unprintable(r rune) bool {
 // ReadRecording reads what Recording has written for a cluster with these ports. An error names the line, counted from
 // 1.
 func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
-	number, last, seen := 0, time.Duration(0), begun{}
+	number := 0
+	last := time.Duration(0)
+	seen := begun{}
 	for text := range strings.Lines(text) {
-		if number++; strings.TrimSpace(text) == "" {
+		number++
+		if strings.TrimSpace(text) == "" {
 			continue
 		}
 		m, err := readLine(text)

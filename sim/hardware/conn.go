@@ -252,7 +252,8 @@ func (c *Conn) abandon() {
 	if c.closed {
 		return
 	}
-	if c.shut(); c.powered() {
+	c.shut()
+	if c.powered() {
 		c.transmit(frame{kind: reset})
 	}
 }
@@ -275,7 +276,8 @@ func (c *Conn) transmit(out frame) {
 		c.peerGone()
 		return
 	}
-	if c.onItsWay(); net.frozen > 0 && !peer.machine.answers() {
+	c.onItsWay()
+	if net.frozen > 0 && !peer.machine.answers() {
 		c.unanswered()
 	}
 	d := net.free
@@ -304,7 +306,9 @@ func (c *Conn) onItsWay() {
 
 // Run delivers the packet.
 func (d *delivery) Run() {
-	c, in, net := d.to, d.frame, d.net
+	c := d.to
+	in := d.frame
+	net := d.net
 	d.frame.payload = nil
 	d.next, net.free = net.free, d
 	if c.closed {
@@ -348,7 +352,9 @@ func (s *Sockets) attach(c *Conn) {
 // detach takes a closed end out of its owner's list, and drops its callbacks: the other end may live on for days, and
 // would keep all the memory of this end's owner through them.
 func (c *Conn) detach() {
-	c.receiver, c.onClose, c.pinger = nil, nil, resting{}
+	c.receiver = nil
+	c.onClose = nil
+	c.pinger = resting{}
 	ends := c.owner.ends
 	last := len(ends) - 1
 	if c.place > last || ends[c.place] != c { // the owner has ended

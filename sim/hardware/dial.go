@@ -81,16 +81,20 @@ func (d *dialing) find() error {
 	if err != nil {
 		return fmt.Errorf("dial tcp: %w", err)
 	}
-	d.port, d.toPort, host = port, port, m.Lookup(host)
+	d.port = port
+	d.toPort = port
+	host = m.Lookup(host)
 	if isLoopback(host) {
 		d.to, d.ip = m, "127.0.0.1"
 		return nil
 	}
-	if d.to = m.dc.byName[host]; d.to != nil {
+	d.to = m.dc.byName[host]
+	if d.to != nil {
 		d.ip = d.to.ip
 		return nil
 	}
-	if d.floating = m.dc.floating[host]; d.floating != nil {
+	d.floating = m.dc.floating[host]
+	if d.floating != nil {
 		d.to, d.ip = d.floating.next(m), d.floating.ip
 		return nil
 	}
@@ -118,14 +122,16 @@ func (d *dialing) aim(address string) error {
 	host, port, _ := SplitAddress(address) // cannot fail: a rule's, or put together here
 	dc := d.process.machine.dc
 	d.toPort, d.behind = port, ""
-	if d.to = dc.byName[host]; d.to != nil {
+	d.to = dc.byName[host]
+	if d.to != nil {
 		return nil
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		return fmt.Errorf("dial tcp: lookup %s: %w", host, ErrNoRoute)
 	}
-	if d.to = dc.routeTo(ip); d.to != nil {
+	d.to = dc.routeTo(ip)
+	if d.to != nil {
 		d.behind = host
 	}
 	return nil
@@ -159,7 +165,9 @@ func (d *dialing) syn() {
 	if d.floating != nil {
 		d.to = d.floating.next(p.machine)
 	}
-	net, from, to := &p.machine.dc.net, p.machine, d.to
+	net := &p.machine.dc.net
+	from := p.machine
+	to := d.to
 	if to == nil {
 		if d.floating != nil {
 			d.ask()

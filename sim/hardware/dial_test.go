@@ -52,7 +52,11 @@ func newPodRig(t *testing.T) *podRig {
 func (r *podRig) ask(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
 	began, ended := r.k.Now(), sim.Time(-1)
 	t := NewTransport(r.client, TransportConfig{DialTimeout: within})
-	t.Start(addr, request, within, func(a any, e error) { resp, err, ended = a, e, r.k.Now() })
+	t.Start(addr, request, within, func(a any, e error) {
+		resp = a
+		err = e
+		ended = r.k.Now()
+	})
 	require.NoError(r.t, r.k.RunUntil(began.Add(within+time.Second)))
 	require.GreaterOrEqual(r.t, ended, began)
 	t.Close()

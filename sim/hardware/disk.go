@@ -338,7 +338,8 @@ func (d *Disk) Wait(s *sim.Scope, done func()) { s.After(d.drawSync(), "fsync", 
 // SetSlow makes each sync take that long; 0 ends it. With a p99 above it, that time is the median of a long tail.
 func (d *Disk) SetSlow(fsync, p99 time.Duration) {
 	d.machine.dc.Stir()
-	if d.slow, d.slowTail = fsync, newTail(fsync, p99); max(fsync, p99) > d.fsync {
+	d.slow, d.slowTail = fsync, newTail(fsync, p99)
+	if max(fsync, p99) > d.fsync {
 		d.slowest = d.LongestSync()
 		d.slowed.begin(d.machine.dc.kernel)
 	} else {
@@ -358,7 +359,9 @@ func (d *Disk) Slowed(atLeast time.Duration, since sim.Time) sim.EventID {
 func (d *Disk) SetFull(full bool) {
 	k := d.machine.dc.kernel
 	d.machine.dc.Stir()
-	d.full, d.fullSince, d.fullCause = full, k.Now(), k.Cause()
+	d.full = full
+	d.fullSince = k.Now()
+	d.fullCause = k.Cause()
 }
 
 // Full reports whether the disk is full.

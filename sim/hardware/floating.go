@@ -297,7 +297,9 @@ func (c *Conn) resend() {
 // meetHolder is what a packet of the client meets that is sent that late. The machine that has the address for it
 // resets the connection, unless it is the one that the connection was made with.
 func (c *Conn) meetHolder(late time.Duration) {
-	a, home, k := c.floating.address, c.floating.home, c.net.dc.kernel
+	a := c.floating.address
+	home := c.floating.home
+	k := c.net.dc.kernel
 	to := a.next(c.machine)
 	if to == nil || !a.answers(to, c.machine) {
 		return

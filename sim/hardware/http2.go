@@ -148,7 +148,9 @@ func (sc *serverConn) receive(f frame) {
 	switch f.kind {
 	case request:
 		call := sc.conn.net.calls.Take()
-		call.Request, call.conn, call.id = f.payload, sc, f.id
+		call.Request = f.payload
+		call.conn = sc
+		call.id = f.id
 		sc.calls.add(f.id, call)
 		sc.server.handler(call)
 	case message:

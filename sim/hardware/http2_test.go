@@ -85,7 +85,9 @@ func TestDialFailsNoLaterRequestInTheMemoryOfItsOwn(t *testing.T) {
 	client := a.Start("client", func(*Process) {})
 	run(t, k, time.Second)
 	b.PowerOff()
-	transport, x, ended := NewTransport(client, TransportConfig{}), &Exchange{}, sim.Time(0)
+	transport := NewTransport(client, TransportConfig{})
+	x := &Exchange{}
+	ended := sim.Time(0)
 	transport.Begin(x, "b:80", 1, answered(func(any, error) { t.Error("it was given up") }))
 	run(t, k, 11*time.Second)
 	x.Cancel()
@@ -99,7 +101,10 @@ func TestEndOfAConnectionEndsNoNewRequestInTheMemoryOfAnOldOne(t *testing.T) {
 	server := b.Start("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
 	client := a.Start("client", func(*Process) {})
 	run(t, k, 10*time.Millisecond)
-	transport, first, second, met := NewTransport(client, TransportConfig{}), &Exchange{}, &Exchange{}, error(nil)
+	transport := NewTransport(client, TransportConfig{})
+	first := &Exchange{}
+	second := &Exchange{}
+	met := error(nil)
 	transport.Begin(first, "b:80", 1, answered(func(any, error) {
 		second.Cancel()
 		transport.Begin(second, "b:80", 3, answered(func(_ any, err error) { met = err }))

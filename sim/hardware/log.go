@@ -28,7 +28,8 @@ func (l *Log) Append(record any) error {
 	if l.disk.full {
 		return ErrNoSpace
 	}
-	if l.writeBack(); l.synced == l.length {
+	l.writeBack()
+	if l.synced == l.length {
 		l.dirty = l.disk.machine.ran()
 	}
 	last := len(l.parts) - 1
@@ -61,7 +62,10 @@ func (l *Log) writeBack() {
 // Sync makes all records that are there now survive a crash, then calls done in scope s.
 func (l *Log) Sync(s *sim.Scope, done func()) {
 	sync := l.disk.begin(s)
-	sync.log, sync.records, sync.drops, sync.done = l, l.length, l.dropped, done
+	sync.log = l
+	sync.records = l.length
+	sync.drops = l.dropped
+	sync.done = done
 }
 
 // Records returns what the log holds now.
@@ -104,5 +108,8 @@ func (l *Log) Replace(records []any) {
 
 func (l *Log) drop() {
 	l.dropped++
-	l.parts, l.spare, l.length, l.synced = nil, nil, 0, 0
+	l.parts = nil
+	l.spare = nil
+	l.length = 0
+	l.synced = 0
 }

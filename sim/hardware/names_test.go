@@ -39,8 +39,11 @@ func (n *named) outcomes(t *testing.T, within time.Duration) []string {
 	began, seen := n.k.Now(), map[string]bool{}
 	for range 60 {
 		n.client.Dial("api:443", within, func(_ *Conn, err error) {
-			outcome := n.k.Now().Sub(began).Round(time.Second).String() +
-				map[bool]string{true: " ok", false: " failed"}[err == nil]
+			result := " failed"
+			if err == nil {
+				result = " ok"
+			}
+			outcome := n.k.Now().Sub(began).Round(time.Second).String() + result
 			if !seen[outcome] {
 				seen[outcome], all = true, append(all, outcome)
 			}

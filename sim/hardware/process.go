@@ -88,9 +88,14 @@ func (m *Machine) StartRoutine(name string, main func(*Process)) *Process {
 func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Process {
 	m.pids++
 	name := p.Name
-	p.PID, p.machine, p.alive, p.started = 300+m.pids, m, m.up, m.dc.kernel.Now()
+	p.PID = 300 + m.pids
+	p.machine = m
+	p.alive = m.up
+	p.started = m.dc.kernel.Now()
 	p.scope = m.scope.Child(name).Label(m.Name, name)
-	p.sockets.machine, p.sockets.scope, p.sockets.process = m, p.scope, p
+	p.sockets.machine = m
+	p.sockets.scope = p.scope
+	p.sockets.process = p
 	if !m.up {
 		p.status = ExitStatus{Code: -1, Why: "machine is off"}
 		return p
@@ -185,7 +190,10 @@ func (p *Process) Exit(code int, why string) {
 // ended does what the operating system does after the end of a process.
 func (p *Process) ended(status ExitStatus) {
 	p.alive, p.status = false, status
-	p.view, p.onTerm, p.needs = nil, nil, nil // many keep a dead process, and would keep all its memory with it
+	// many keep a dead process, and would keep all its memory with it
+	p.view = nil
+	p.onTerm = nil
+	p.needs = nil
 	p.sockets.abandon()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: deletes what belongs to the dead process

@@ -37,7 +37,8 @@ func (s *Sockets) abandon() {
 	ends := s.ends
 	s.ends = nil
 	for _, c := range ends {
-		if c.abandon(); !c.powered() {
+		c.abandon()
+		if !c.powered() {
 			c.deaf()
 		}
 		c.early = nil
@@ -192,13 +193,15 @@ func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) 
 	case to != nil:
 		ip = to.ip
 	case shared != nil:
-		if to, ip = shared.next(m), shared.ip; to == nil {
+		to, ip = shared.next(m), shared.ip
+		if to == nil {
 			return ip, arpTime, ErrUnreachable
 		}
 	case invalid != nil:
 		return "", 0, ErrNoRoute
 	default:
-		if to = m.dc.routeTo(address); to == nil || !m.dc.Reaches(m, to) {
+		to = m.dc.routeTo(address)
+		if to == nil || !m.dc.Reaches(m, to) {
 			return ip, 0, ErrNoAnswer
 		}
 		if _, known := to.socket(ip, 0); !known {
@@ -236,7 +239,9 @@ func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
 	if p.machine.dc.filter == nil {
 		return true, 0
 	}
-	f.From, f.Source, f.Protocol = p.machine, cmp.Or(p.Source, p.machine.ip), cmp.Or(p.Protocol, "TCP")
+	f.From = p.machine
+	f.Source = cmp.Or(p.Source, p.machine.ip)
+	f.Protocol = cmp.Or(p.Protocol, "TCP")
 	return p.machine.dc.filter(f)
 }
 

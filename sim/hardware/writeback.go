@@ -135,8 +135,11 @@ func (d *Disk) Sync(path string, s *sim.Scope, done func(error)) {
 		return
 	}
 	sync := d.begin(s)
-	if sync.confirmed = done; f != nil {
-		sync.file, sync.content, sync.writes = f, f.content, f.writes
+	sync.confirmed = done
+	if f != nil {
+		sync.file = f
+		sync.content = f.content
+		sync.writes = f.writes
 	}
 }
 
@@ -190,7 +193,10 @@ func (d *Disk) begin(s *sim.Scope) *fsync {
 
 // Run ends the sync: what it was asked for is safe, and the caller is told if its scope still lives.
 func (f *fsync) Run() {
-	d, s, done, confirmed := f.disk, f.scope, f.done, f.confirmed
+	d := f.disk
+	s := f.scope
+	done := f.done
+	confirmed := f.confirmed
 	if confirmed != nil {
 		d.journal.committed = max(d.journal.committed, f.began+1)
 		done = func() { confirmed(nil) }
@@ -248,12 +254,14 @@ func (d *Disk) crash() {
 	}
 	for _, p := range slices.Clone(d.paths) {
 		f := d.files[p]
-		if d.writeBack(f); !f.installed && inMemory(p) {
+		d.writeBack(f)
+		if !f.installed && inMemory(p) {
 			d.place(p, nil)
 			continue
 		}
 		d.bytes -= ordinary(f.content)
-		if f.content = f.synced; f.content == nil {
+		f.content = f.synced
+		if f.content == nil {
 			f.content = Bytes(nil)
 		}
 		d.bytes += ordinary(f.content)

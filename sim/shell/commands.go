@@ -33,7 +33,9 @@ const Home = program.Home
 // commands lists all commands that can be typed.
 func commands() []*command {
 	short := *kubectl.Program()
-	short.Name, short.Usage, short.Help = "k", "k ...", "short for kubectl, as most people have it"
+	short.Name = "k"
+	short.Usage = "k ..."
+	short.Help = "short for kubectl, as most people have it"
 	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editors(), etcdctl.Programs(),
 		explained(sshCommand(), scpCommand()), explained(shellutils.Runners()...), shellutils.Builtins(), bash.Builtins(),
 		explained(coreutils.Programs()...), explained(hostctl.Programs()...), explained(hostctl.Information()...),

@@ -141,7 +141,9 @@ func (s *Session) Closed() bool { return s.closed }
 // Commands splits a script into what one would type at a prompt, one after the other; rest is what has no end yet.
 func Commands(text string) (commands []string, rest string) {
 	text = withoutPrompts(text)
-	begin, tries, closing := 0, 0, ""
+	begin := 0
+	tries := 0
+	closing := ""
 	for at := 0; at < len(text); {
 		line, _, _ := strings.Cut(text[at:], "\n")
 		at = min(at+len(line)+1, len(text))
@@ -161,7 +163,9 @@ func Commands(text string) (commands []string, rest string) {
 		if err != nil || len(file.Stmts) > 0 { // else it is a comment
 			commands = append(commands, strings.TrimRight(command, "\n"))
 		}
-		begin, tries, closing = at, 0, ""
+		begin = at
+		tries = 0
+		closing = ""
 	}
 	return commands, text[begin:]
 }

@@ -149,7 +149,10 @@ func parseFault(args []string) (p plan, issue *program.Issue) {
 		words[i] = strings.TrimPrefix(words[i], negative)
 	}
 	if p.length < 0 || p.jitter < 0 {
-		flag := map[bool]string{true: "--for", false: "--jitter"}[p.length < 0]
+		flag := "--jitter"
+		if p.length < 0 {
+			flag = "--for"
+		}
 		return p, &program.Issue{Arg: 1,
 			Message: "fault " + p.verb.name + ": " + flag + " is missing or below 0; usage: " + p.verb.usage}
 	}

@@ -93,7 +93,8 @@ func runSSH(c *call) int {
 		c.Login = &program.Login{Env: there, Farewell: "logout\n" + farewell}
 		return 0
 	case command == "": // sshd starts the shell of who logs in, which reads what comes
-		if command = "bash -l"; !slices.ContainsFunc(options, func(o string) bool { return o == "-T" || o == "-q" }) {
+		command = "bash -l"
+		if !slices.ContainsFunc(options, func(o string) bool { return o == "-T" || o == "-q" }) {
 			c.Failf(0, "Pseudo-terminal will not be allocated because stdin is not a terminal.")
 		}
 	}

@@ -61,7 +61,8 @@ func sessionIn(env *program.Environment) *Session {
 // sessionOf opens the shell that a program has led to.
 func sessionOf(login *program.Login) *Session {
 	s := sessionIn(login.Env)
-	if s.login = login; login.Find != nil {
+	s.login = login
+	if login.Find != nil {
 		s.Shell.Find = login.Find
 	}
 	return s
@@ -233,7 +234,8 @@ func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 			s.running.failed = append(s.running.failed, list[i])
 		}
 	}
-	if s.closed = s.Exited; s.closed {
+	s.closed = s.Exited
+	if s.closed {
 		s.End(p, io)
 	}
 }

@@ -14,7 +14,9 @@ type Suggestion struct{ Command, Help string }
 // them there are faults of the network, too.
 func FaultsOn(targets ...string) []Suggestion {
 	all := strings.Join(targets, " ")
-	pod, process, several := strings.Contains(all, "pod/"), strings.Contains(all, "@"), strings.Contains(all, ",")
+	pod := strings.Contains(all, "pod/")
+	process := strings.Contains(all, "@")
+	several := strings.Contains(all, ",")
 	var found []Suggestion
 	for _, v := range faultVerbs() {
 		fits := !pod && !process

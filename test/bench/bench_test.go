@@ -37,7 +37,8 @@ func BenchmarkKernelEvent(b *testing.B) {
 	n := 0
 	var next func()
 	next = func() {
-		if n++; n < b.N {
+		n++
+		if n < b.N {
 			k.Root().After(time.Microsecond, "next", next)
 		}
 	}
@@ -58,7 +59,8 @@ func BenchmarkKernelTimers(b *testing.B) {
 	n := 0
 	var next func()
 	next = func() {
-		if n++; n >= b.N {
+		n++
+		if n >= b.N {
 			return
 		}
 		t := &pending[random.IntN(len(pending))]
@@ -97,7 +99,8 @@ func BenchmarkCall(b *testing.B) {
 		t := hardware.NewTransport(p, hardware.TransportConfig{})
 		var next func(any, error)
 		next = func(any, error) {
-			if answered++; answered <= b.N {
+			answered++
+			if answered <= b.N {
 				t.Start("server:80", "hello", 10*time.Second, next)
 			}
 		}
@@ -191,7 +194,9 @@ func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 	k := dc.Kernel()
 	const rounds = 10
 	put := &raft.PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: make([]byte, 500)}
-	began, start, written := cpuTime(), k.Now(), int64(0)
+	began := cpuTime()
+	start := k.Now()
+	written := int64(0)
 	for k.Now() < start.Add(rounds*virtual) {
 		for due := int64(k.Now()-start) * writes / int64(virtual); written < due; written++ {
 			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })

@@ -155,7 +155,8 @@ func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 				at := slices.IndexFunc(r.parts, func(p recordedPart) bool { return p.commands.MatchString(c.command) })
 				part := r.parts[at].name
 				all[part]++
-				if said[i] = onlyStored.ReplaceAllString(said[i], ""); said[i] == c.said {
+				said[i] = onlyStored.ReplaceAllString(said[i], "")
+				if said[i] == c.said {
 					equal[part]++
 					continue
 				}

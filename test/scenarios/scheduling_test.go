@@ -89,6 +89,10 @@ expect:
 // A pod may be tried again and again while its victim ends: nobody else gets the place, and no second victim is chosen.
 func TestPreemptionThroughTheReleases(t *testing.T) {
 	for _, minor := range []int{11, 13, 14, 18, 19, 21, 24, 26, 28, 31, 32, 33, 35, 37} {
+		apiVersion := "v1"
+		if minor < 14 {
+			apiVersion = "v1beta1"
+		}
 		playText(t, fmt.Sprintf(`ksim: 1
 name: preempt
 duration: 1m30s
@@ -140,6 +144,6 @@ expect:
     eventually: pods.exists(p, p.metadata.name == "high" && has(p.spec.nodeName))
     between: [30s, 42s]
   - {name: nobody else got the place, never: 'pods.exists(p, p.metadata.name == "rival" && has(p.spec.nodeName))'}
-`, minor, map[bool]string{true: "v1beta1", false: "v1"}[minor < 14]))
+`, minor, apiVersion))
 	}
 }

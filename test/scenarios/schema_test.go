@@ -85,7 +85,10 @@ func refused(schema, value any, at string) string {
 	s, _ := schema.(map[string]any)
 	if forms, ok := s["anyOf"].([]any); ok {
 		fits := func(form any) bool { return refused(form, value, at) == "" }
-		return map[bool]string{false: at + ": none of the forms"}[slices.ContainsFunc(forms, fits)]
+		if !slices.ContainsFunc(forms, fits) {
+			return at + ": none of the forms"
+		}
+		return ""
 	}
 	choices, some := s["enum"].([]any)
 	if some && !slices.Contains(choices, value) || s["const"] != nil && s["const"] != value {

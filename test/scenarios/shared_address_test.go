@@ -42,7 +42,11 @@ func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			thorough.OneOf(3, t)
 			t.Parallel()
-			for seed := range map[bool]int{true: 5, false: 1}[thorough.All()] {
+			seeds := 1
+			if thorough.All() {
+				seeds = 5
+			}
+			for seed := range seeds {
 				_, result, err := runner.Play(parsePlayed(t, "moves", fmt.Sprintf(`ksim: 1
 name: moves
 seed: %d

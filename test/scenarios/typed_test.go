@@ -142,7 +142,8 @@ steps:
 		require.NoError(t, live.Prepare())
 		for i, command := range []string{"hostname", "ssh worker-2", "hostname; sleep 100"} {
 			require.NoError(t, live.PlayUntil(time.Duration(15+20*i)*time.Second+time.Millisecond))
-			if live.Type(command); i == 0 {
+			live.Type(command)
+			if i == 0 {
 				require.Len(t, live.LeftBehind(), 6)
 				live.Follow(follows)
 			}

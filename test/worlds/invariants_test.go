@@ -81,7 +81,8 @@ func (v *invariants) check() error {
 // follow checks what has changed in the objects of a resource.
 func (v *invariants) follow(res *api.Resource, position *uint64) error {
 	changes, now, known := v.world.Since(res, *position)
-	if *position = now; !known {
+	*position = now
+	if !known {
 		for _, o := range v.world.Objects(res) {
 			changes = append(changes, truth.Change{Is: o})
 		}

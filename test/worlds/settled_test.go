@@ -301,7 +301,9 @@ func (s *state) daemons() error {
 				continue
 			}
 			here := slices.DeleteFunc(s.owned(o), func(pod *corev1.Pod) bool { return pod.Spec.NodeName != node.Name })
-			pods, nodes, served = append(pods, here...), nodes+1, served+min(count(here), 1)
+			pods = append(pods, here...)
+			nodes = nodes + 1
+			served = served + min(count(here), 1)
 		}
 		// A node that changes while it has a pod of a deleted DaemonSet of the same name counts as served
 		// (daemon_controller.go syncNodeUpdate compares names).
@@ -418,7 +420,8 @@ func (s *state) volumes() error {
 		attached = append(attached, *a.Spec.Source.PersistentVolumeName+"@"+a.Spec.NodeName)
 	}
 	slices.Sort(wanted)
-	if slices.Sort(attached); !slices.Equal(wanted, attached) {
+	slices.Sort(attached)
+	if !slices.Equal(wanted, attached) {
 		return fmt.Errorf("volumes are not where their pods are: %v, wanted %v", attached, wanted)
 	}
 	return nil

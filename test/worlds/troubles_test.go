@@ -94,7 +94,8 @@ func (w *world) troubles(n int, gently bool) {
 		if undo != "" && !slices.Contains(w.undo, "retry "+undo) {
 			w.undo = append(w.undo, "retry "+undo)
 		}
-		switch w.busy -= after; {
+		w.busy -= after
+		switch {
 		case strings.Contains(run, "--for "+longestPause.String()):
 			w.busy = longestPause
 		case strings.Contains(run, "--for ") || !strings.HasPrefix(run, "fault ") || strings.Contains(run, ";"):

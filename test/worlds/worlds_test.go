@@ -62,7 +62,9 @@ func TestRandomWorldsSettle(t *testing.T) {
 	case count == 0:
 		count = 3
 	}
-	worked, passed, virtual := map[string]int{}, 0, time.Duration(0)
+	worked := map[string]int{}
+	passed := 0
+	virtual := time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
 		w := newWorld(seed)
 		o := play(w.String(), "")
@@ -72,7 +74,8 @@ func TestRandomWorldsSettle(t *testing.T) {
 		for _, name := range o.worked {
 			worked[name]++
 		}
-		if virtual += o.at; o.err == nil {
+		virtual += o.at
+		if o.err == nil {
 			passed++
 		} else {
 			report(t, w, o)
@@ -163,7 +166,9 @@ func play(text, broken string) (o outcome) {
 		return outcome{err: fmt.Errorf("no start: %w", err)}
 	}
 	r.Kernel.Break(broken)
-	o.err, o.at, o.events = drive(r), r.Now(), r.Kernel.Steps()
+	o.err = drive(r)
+	o.at = r.Now()
+	o.events = r.Kernel.Steps()
 	for _, step := range r.SoFar().Steps {
 		if step.Exit == 0 {
 			name, _, _ := strings.Cut(step.Name, " (")
@@ -176,7 +181,9 @@ func play(text, broken string) (o outcome) {
 // drive runs all steps, and goes on until the cluster has settled.
 func drive(r *runner.Run) error {
 	watch := newInvariants(r)
-	steps, begun, latest := r.Scenario.Steps, 0, r.Now()
+	steps := r.Scenario.Steps
+	begun := 0
+	latest := r.Now()
 	r.Kernel.Observe(func(e sim.Event) {
 		if e.Reason == "Step" && begun < len(steps) {
 			watch.allow(steps[begun].Run)
@@ -256,7 +263,8 @@ func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
 				}
 				played++
 				if o := play(text, m.mechanism); o.err != nil {
-					if t.Logf("world %d: %s", seed, o.kind()); strings.HasPrefix(o.kind(), m.kind) {
+					t.Logf("world %d: %s", seed, o.kind())
+					if strings.HasPrefix(o.kind(), m.kind) {
 						return
 					}
 				}

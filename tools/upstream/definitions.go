@@ -82,7 +82,8 @@ func definitions(module fs.FS) (string, error) {
 	all := map[string]definition{}
 	for name := range d.structs { // any order: fills a map
 		def := definition{Allowed: map[string]allowed{}}
-		if d.define(name, &def); def.Required != nil || len(def.Allowed) > 0 {
+		d.define(name, &def)
+		if def.Required != nil || len(def.Allowed) > 0 {
 			all["k8sio_api_"+strings.NewReplacer("/", "_", ".", "_").Replace(name)] = def
 		}
 	}

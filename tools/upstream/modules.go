@@ -181,7 +181,9 @@ func writeModule(dir string, file *modfile.File) error {
 func goCommand(dir string, env []string, args ...string) ([]byte, error) {
 	var complaints bytes.Buffer
 	c := exec.Command("go", args...)
-	c.Dir, c.Env, c.Stderr = dir, append(os.Environ(), append(env, "GOWORK=off")...), &complaints
+	c.Dir = dir
+	c.Env = append(os.Environ(), append(env, "GOWORK=off")...)
+	c.Stderr = &complaints
 	out, err := c.Output()
 	if err != nil {
 		err = fmt.Errorf("go %s: %w\n%s", args[0], err, &complaints)

@@ -168,7 +168,8 @@ func TestDefinitionsFollowTheCommentsOfTheTypes(t *testing.T) {
 func TestOnlyModulesOfANewerGoAreCopied(t *testing.T) {
 	for text, want := range map[string]bool{"": false, "go 1.21": false, "go " + goVersion(): false, "go 1.99.0": true} {
 		file, err := modfile.ParseLax("go.mod", []byte(text), nil)
-		if must(t, err); tooNew(file) != want {
+		must(t, err)
+		if tooNew(file) != want {
 			t.Errorf("%q: want %t", text, want)
 		}
 	}

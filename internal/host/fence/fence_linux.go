@@ -14,7 +14,8 @@ func confine(limits Limits) {
 		// If the kernel will not, nothing else helps.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
 	}
-	if set(unix.RLIMIT_DATA, limits.Memory); limits.Time > 0 {
+	set(unix.RLIMIT_DATA, limits.Memory)
+	if limits.Time > 0 {
 		set(unix.RLIMIT_CPU, int64(limits.Time/time.Second))
 	}
 }

@@ -17,7 +17,8 @@ func confine(limits Limits) {
 	go func() {
 		held := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 		for range time.Tick(50 * time.Millisecond) { // chosen: memory can grow by 100 MiB meanwhile
-			if metrics.Read(held); held[0].Value.Uint64()-held[1].Value.Uint64() > uint64(limits.Memory) ||
+			metrics.Read(held)
+			if held[0].Value.Uint64()-held[1].Value.Uint64() > uint64(limits.Memory) ||
 				os.Getppid() == 1 {
 				os.Exit(exitMemory)
 			}

@@ -100,7 +100,9 @@ func Edit(program, name, text string) (string, error) {
 	}
 	program = cmp.Or(os.Getenv("KUBE_EDITOR"), os.Getenv("EDITOR"), program)
 	run := exec.Command("sh", "-c", program+` "$1"`, "sh", file.Name())
-	run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
+	run.Stdin = os.Stdin
+	run.Stdout = os.Stdout
+	run.Stderr = os.Stderr
 	if err := run.Run(); err != nil {
 		return "", fmt.Errorf("the editor %q: %w; EDITOR names another", program, err)
 	}
@@ -231,7 +233,8 @@ type counter struct {
 
 func (c *counter) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
-	if c.read += int64(n); c.packed != nil && c.read > unsuspected && c.read > Ratio*c.packed.read {
+	c.read += int64(n)
+	if c.packed != nil && c.read > unsuspected && c.read > Ratio*c.packed.read {
 		return 0, fmt.Errorf("it unpacks to more than %d times its size, as no text does", Ratio)
 	}
 	return n, err

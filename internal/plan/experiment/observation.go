@@ -104,7 +104,8 @@ func (o *Observation) Read(file string, data []byte) error {
 		case err == nil:
 			err = o.addJSON(raw)
 		}
-		if read++; err != nil {
+		read++
+		if err != nil {
 			return fmt.Errorf("%s: document %d: %w; %s", file, read, err, wantedInput)
 		}
 	}
@@ -172,7 +173,8 @@ func (o *Observation) merge(name string, s series) {
 // mark notes a step. If it is noted several times, the earliest time counts.
 func (o *Observation) mark(id string, m mark) {
 	if known := o.marks[id]; known != nil {
-		if m.machines = append(m.machines, known.machines...); known.at.Before(m.at) {
+		m.machines = append(m.machines, known.machines...)
+		if known.at.Before(m.at) {
 			m.at, m.from = known.at, known.from
 		}
 	}
@@ -281,10 +283,13 @@ const (
 // the probe itself costs. They are missing if no request was answered; all are missing if none was sent.
 func (o *Observation) figures(probe string, zero, from, to time.Time) map[string]time.Duration {
 	var before, during []time.Duration
-	answers, ends, failed := []time.Time{from}, from, from
+	answers := []time.Time{from}
+	ends := from
+	failed := from
 	for _, s := range o.probes[probe] {
 		answered := s.sent.Add(s.took)
-		if ends = later(ends, s.sent); s.ok && answered.Before(zero) {
+		ends = later(ends, s.sent)
+		if s.ok && answered.Before(zero) {
 			before = append(before, s.took)
 		}
 		switch {

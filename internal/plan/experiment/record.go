@@ -146,14 +146,16 @@ func (r *Recording) noteCommands(k *sim.Kernel, boots map[string][]time.Time) {
 		case e.Reason == "Command":
 			args, _ := words.Fields(e.Name, func(string) string { return "" }) // cannot fail: the shell has quoted them
 			c = &command{step: c.step, at: at, machine: e.Machine, text: e.Name, args: args}
-			if r.commands = append(r.commands, c); e.Object == "command/fault" {
+			r.commands = append(r.commands, c)
+			if e.Object == "command/fault" {
 				faults++
 				c.fault = fmt.Sprintf("fault %d", faults)
 				r.mark(c.fault, mark{at: at})
 			}
 		case hit && c.fault != "" && at.Equal(c.at):
 			if i := slices.IndexFunc(boots[machine], at.Before); i >= 0 && e.Reason == "MachineStarted" {
-				if at = boots[machine][i]; r.marks[c.fault].machines == nil {
+				at = boots[machine][i]
+				if r.marks[c.fault].machines == nil {
 					delete(r.marks, c.fault)
 				}
 			}

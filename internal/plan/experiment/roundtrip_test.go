@@ -56,8 +56,12 @@ func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.probes)) {
 		for _, s := range r.probes[name] {
+			outcome := "failed"
+			if s.ok {
+				outcome = "ok"
+			}
 			fmt.Fprintf(&log, "%d.%06d probe %s %s %.6f\n", s.sent.Unix(), s.sent.Nanosecond()/1000, name,
-				map[bool]string{true: "ok", false: "failed"}[s.ok], s.took.Seconds())
+				outcome, s.took.Seconds())
 		}
 	}
 	o := NewObservation()

@@ -205,7 +205,11 @@ func (w *writer) steps() string {
 			wanted = "any"
 		}
 		fmt.Fprintf(&functions, "step_%d() {\n%s}\n\n", i+1, body)
-		fmt.Fprintf(&calls, "  %sstep %d %s %s\n", map[bool]string{true: "background "}[s.Background], i+1,
+		prefix := ""
+		if s.Background {
+			prefix = "background "
+		}
+		fmt.Fprintf(&calls, "  %sstep %d %s %s\n", prefix, i+1,
 			quote(oneLine(s.Name)), wanted)
 	}
 	return fmt.Sprintf("%ssteps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", &functions, &calls,

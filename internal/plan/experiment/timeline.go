@@ -213,7 +213,8 @@ func flow(pairs ...any) string {
 	for pair := range slices.Chunk(pairs, 2) {
 		value := pair[1]
 		if d, is := value.(*time.Duration); is {
-			if value = ""; d != nil {
+			value = ""
+			if d != nil {
 				value = *d
 			}
 		}

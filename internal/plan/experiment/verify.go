@@ -134,7 +134,8 @@ func findZero(t *Timeline, o *Observation, hints Hints) (*comparison, error) {
 			required = true
 			for _, events := range o.events {
 				for _, at := range events.times {
-					if last = later(last, at); events.kind != e.Event || n.subjectOf(events.object) != e.Of {
+					last = later(last, at)
+					if events.kind != e.Event || n.subjectOf(events.object) != e.Of {
 						continue
 					}
 					c := compare(t, o, hints, phase{at.Add(-*e.In - s.At), *e.Tolerance + s.Tolerance}, e)
@@ -206,7 +207,9 @@ func namesFor(t *Timeline, o *Observation, hints Hints, zero time.Time) (n names
 		if m := o.marks[strings.TrimPrefix(of, "target of ")]; m != nil {
 			for _, real := range m.machines {
 				if !targets[real] {
-					n.nodes[real], settled[of], targets[real] = of, true, true
+					n.nodes[real] = of
+					settled[of] = true
+					targets[real] = true
 				}
 			}
 		}
@@ -310,7 +313,9 @@ func (c *comparison) judge(step int, e *Entry, cut bool) Row {
 	case !happened && cut && c.due(step, e, 0).After(c.end):
 		row.Reason = "it is due after --until"
 	case !happened:
-		row.Verdict, row.Failed, row.Reason = missing, true, kinds[kindOf(e.Event)].missing
+		row.Verdict = missing
+		row.Failed = true
+		row.Reason = kinds[kindOf(e.Event)].missing
 		if cause != nil && !known {
 			row.Reason = ""
 		} else if e.Event == notReady && cause != nil && cause.Event == notReady {
@@ -346,7 +351,8 @@ func (c *comparison) entry(id string) *Entry {
 func (c *comparison) due(step int, e *Entry, depth int) time.Time {
 	from := c.phases[step].at.Add(c.phases[step].slack)
 	if cause := c.entry(e.After); cause != nil && depth < len(kinds) { // an edited timeline may have a circle
-		if from = c.found[cause]; from.IsZero() {
+		from = c.found[cause]
+		if from.IsZero() {
 			from = c.due(step, cause, depth+1)
 		}
 	}
@@ -381,9 +387,12 @@ func (c *comparison) judgeProbe(step int, e *Entry, row Row, cut bool) Row {
 	case figures == nil:
 		row.Reason = "no log has requests of the probe after the step"
 	case !measured:
-		row.Verdict, row.Failed, row.Reason = missing, !e.Optional, "no request was answered"
+		row.Verdict = missing
+		row.Failed = !e.Optional
+		row.Reason = "no request was answered"
 	default:
-		if row.Observed = seconds(&value); e.Figure == p50Rise || e.Figure == p90Rise {
+		row.Observed = seconds(&value)
+		if e.Figure == p50Rise || e.Figure == p90Rise {
 			p.slack = 0
 		}
 		row.measure(p.slack, tooLow, tooHigh)
@@ -406,7 +415,9 @@ func (c *comparison) judgeTheRest() {
 		if !c.seen.hasEvents {
 			row.Verdict, row.Reason = NotChecked, "no file has events"
 		} else if slices.ContainsFunc(rest, func(k key) bool { return forbids(n, k) }) {
-			row.Verdict, row.Failed, row.Reason = forbidden, true, kinds[kindOf(n.Event)].unexpected
+			row.Verdict = forbidden
+			row.Failed = true
+			row.Reason = kinds[kindOf(n.Event)].unexpected
 		}
 		c.Entries = append(c.Entries, row)
 	}

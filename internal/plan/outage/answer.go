@@ -167,7 +167,10 @@ func (r *Review) undecided(p Promise, open bool) string {
 	for _, t := range r.Topologies {
 		each = append(each, t.Promises[p].MinutesPerYear.Range()+" in "+t.Name)
 	}
-	said := map[bool]string{true: "These runs cannot tell them apart.", false: "They lose about the same."}[open]
+	said := "They lose about the same."
+	if open {
+		said = "These runs cannot tell them apart."
+	}
 	return said + " The minutes a year are " + listed(each, "and") + "."
 }
 

@@ -25,7 +25,9 @@ func (s *Study) assess(rates *availability.Rates) *Result {
 		r.Runs += len(all)
 	}
 	for p, sum := range r.Promises { // any order: each by itself
-		sum.Worst, sum.Minimal, sum.Causes = s.worst(p), [][]string{}, s.causes(p, sum, rates)
+		sum.Worst = s.worst(p)
+		sum.Minimal = [][]string{}
+		sum.Causes = s.causes(p, sum, rates)
 		for _, set := range s.minimal(p) {
 			sum.Minimal = append(sum.Minimal, s.names(set))
 		}

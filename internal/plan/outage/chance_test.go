@@ -196,7 +196,9 @@ func compareDrawn(t *testing.T, all []drawn, rates *availability.Rates) []Compar
 // A cluster is compared with itself a hundred times, each time with other runs. By chance, one of them may seem better;
 // that happens in at most 9 of 100 comparisons of a promise.
 func TestIdenticalClustersAreHardlyEverRanked(t *testing.T) {
-	b, rates, dice := pool(t), usualRates(t), rand.New(rand.NewPCG(1, 1))
+	b := pool(t)
+	rates := usualRates(t)
+	dice := rand.New(rand.NewPCG(1, 1))
 	said := map[Promise]map[Verdict]int{}
 	for range 100 {
 		for _, c := range compareDrawn(t, b.draw(t, dice), rates) {
@@ -230,7 +232,9 @@ func TestTheOrderOfTopologiesChangesNothing(t *testing.T) {
 // The interval of 20 seeds holds the mean of all that were recorded in 90 to 99 of 100 cases.
 func TestIntervalsHoldTheTrueMean(t *testing.T) {
 	thorough.Skip(t)
-	b, rates, dice := pool(t), usualRates(t), rand.New(rand.NewPCG(3, 3))
+	b := pool(t)
+	rates := usualRates(t)
+	dice := rand.New(rand.NewPCG(3, 3))
 	for _, p := range []Promise{Write, Read, Repair, Schedule, App} {
 		whole, held := studyOfFile(t, "testdata/same/plan-a.yaml"), 0
 		for _, g := range whole.groups {

@@ -148,7 +148,10 @@ func orders(r *Result) []Sentence {
 		reverse := r.set(s.Failed[1], s.Failed[0])
 		for _, p := range r.tested() {
 			if more := s.Promises[p].Settled - reverse.Promises[p].Settled; more > most && reverse.Run != "" {
-				best, other, promise, most = s, reverse, p, more
+				best = s
+				other = reverse
+				promise = p
+				most = more
 			}
 		}
 	}
@@ -244,7 +247,9 @@ func (s *Study) missed(policy *availability.Policy, r *Result, rates *availabili
 
 // slow finds the single part whose failure stops a promise for longest, if that is longer than allowed.
 func (s *Study) slow(p Promise, allowed time.Duration, r *Result, rates *availability.Rates) []Sentence {
-	worst, longest, lasts := -1, allowed, ""
+	worst := -1
+	longest := allowed
+	lasts := ""
 	for i := range s.Parts {
 		loss, repair := s.loss(sequence{i}, p), s.Parts[i].Rate(rates).Repair
 		gone := time.Duration(loss.Failover * float64(time.Second))
@@ -257,7 +262,9 @@ func (s *Study) slow(p Promise, allowed time.Duration, r *Result, rates *availab
 			gone, text = repair, "until repair, "+brief(repair)+","
 		}
 		if gone > longest {
-			worst, longest, lasts = i, gone, text
+			worst = i
+			longest = gone
+			lasts = text
 		}
 	}
 	if worst < 0 {

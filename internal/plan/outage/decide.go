@@ -132,19 +132,22 @@ func variations(studies []*Study, usual *availability.Rates) []Variation {
 	add("twice as many failures", usual.Times(2))
 	add("ten times as many failures", usual.Times(10))
 	other := *usual
-	other.Machine.Repair, other.Disk.Repair, other.Zone.Repair = other.Machine.Repair/6, other.Disk.Repair/6,
-		other.Zone.Repair/6
+	other.Machine.Repair = other.Machine.Repair / 6
+	other.Disk.Repair = other.Disk.Repair / 6
+	other.Zone.Repair = other.Zone.Repair / 6
 	add("repairs six times as fast (a machine in "+brief(other.Machine.Repair.Round(time.Second))+")", other)
 	add("no common causes", *withCommon(*usual, 0))
 	add("10 % common causes", *withCommon(*usual, mostCommon))
 	other = *usual
 	other.Upgrade.PerYear, other.Reboot.PerYear = 0, 0
 	add("no reboots and upgrades", other)
-	if other = *usual; other.Link.From == "" { // chosen, both: the examples in rates.yaml
+	other = *usual
+	if other.Link.From == "" { // chosen, both: the examples in rates.yaml
 		other.Link = availability.Rate{PerYear: 2, Repair: 10 * time.Minute}
 		add("each link between zones breaks twice a year, for 10 min", other)
 	}
-	if other = *usual; other.Process.From == "" {
+	other = *usual
+	if other.Process.From == "" {
 		other.Process = availability.Rate{PerYear: 0.1, Repair: 5 * time.Minute}
 		add("each process hangs once in 10 years, for 5 min", other)
 	}

@@ -55,7 +55,8 @@ func (l losses) Change(down availability.Set, part int) (failover, back float64)
 	switch {
 	case down == "":
 	case l.Parts[part].Kind == Link:
-		if before = nil; l.Settled(down) == 1 {
+		before = nil
+		if l.Settled(down) == 1 {
 			return 0, 0
 		}
 	default:

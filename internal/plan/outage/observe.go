@@ -146,7 +146,8 @@ func Vary(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []sou
 		return nil, nil, err
 	}
 	variant := *t
-	if variant.Of, variant.Spec = t.Name, s.Spec; !reflect.DeepEqual(s.Spec, usual.Spec) { // else it needs no own runs
+	variant.Of, variant.Spec = t.Name, s.Spec
+	if !reflect.DeepEqual(s.Spec, usual.Spec) { // else it needs no own runs
 		variant.Set = set
 	}
 	return &variant, s.Warnings, nil
@@ -210,7 +211,8 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 			return nil, err
 		}
 		o.Down, o.Back = run.phases(run.SoFar(), 0, parts), make([]map[Promise]Phase, parts)
-		if o.Events = run.Kernel.Steps(); harmless(o.Down[parts-1]) {
+		o.Events = run.Kernel.Steps()
+		if harmless(o.Down[parts-1]) {
 			return o, nil
 		}
 	}
@@ -218,7 +220,9 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 	if err != nil {
 		return nil, err
 	}
-	o.WritesLost, o.Events, o.Alarms = run.forgotten, run.Kernel.Steps(), run.alarms
+	o.WritesLost = run.forgotten
+	o.Events = run.Kernel.Steps()
+	o.Alarms = run.alarms
 	o.Noticed = max(run.noticed-*s.Steps[0].At, 0).Seconds()
 	o.Down, o.Back = run.phases(result, 0, parts), run.phases(result, 1, parts)
 	return o, nil

@@ -118,7 +118,8 @@ const (
 // the fewer events its runs take, the more seeds it gets. All topologies get the same seeds. none: each pair is told
 // apart or found alike, or the budget is used up. A topology that is alone is compared with itself.
 func More(studies []*Study, rates *availability.Rates, budget *Budget) []Play {
-	if budget.looks++; budget.looks == looks {
+	budget.looks++
+	if budget.looks == looks {
 		return nil
 	}
 	testHeartbeats(studies)

@@ -118,7 +118,8 @@ func (s *Study) parts(q sequence) []*Part {
 // and each group of equal machines fails alone. That shows what the other machines do then, and so which sequences are
 // equivalent. Planned work belongs to this round, too.
 func (s *Study) Next() []Play {
-	switch s.rounds++; s.rounds {
+	s.rounds++
+	switch s.rounds {
 	case 1:
 		var plays []Play
 		for _, g := range s.groups {
@@ -166,7 +167,8 @@ func (s *Study) others() []Play {
 func (s *Study) sets() []sequence {
 	var all, smaller []sequence
 	for i := range s.Parts {
-		if all = append(all, sequence{i}); s.Parts[i].combines() {
+		all = append(all, sequence{i})
+		if s.Parts[i].combines() {
 			smaller = append(smaller, sequence{i})
 		}
 	}
@@ -248,14 +250,19 @@ func (s *Study) loss(q sequence, p Promise) Loss {
 	if all == nil {
 		return s.follows(q, p)
 	}
-	last, loss, back, n := len(q)-1, Loss{Recovers: ByItself}, 0.0, float64(len(all))
+	last := len(q) - 1
+	loss := Loss{Recovers: ByItself}
+	back := 0.0
+	n := float64(len(all))
 	for _, o := range all {
 		loss.Settled += o.Down[last][p].Settled
 		loss.Failover += o.Down[last][p].Lost
 		loss.Return += o.Back[0][p].Lost
 		back += o.Back[last][p].Settled
 	}
-	loss.Settled, loss.Failover, loss.Return = loss.Settled/n, loss.Failover/n, loss.Return/n
+	loss.Settled = loss.Settled / n
+	loss.Failover = loss.Failover / n
+	loss.Return = loss.Return / n
 	switch {
 	case back/n >= availability.Lasting:
 		loss.Recovers = ByHand

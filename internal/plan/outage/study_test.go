@@ -41,7 +41,9 @@ func studyOf(t *testing.T, topology string, most int, every bool) *Study {
 	s.Parts = slices.DeleteFunc(s.Parts, func(p Part) bool {
 		return p.Kind != Machine || !strings.HasPrefix(p.Name, "cp-")
 	})
-	s.works, s.trials, s.groups = nil, nil, nil
+	s.works = nil
+	s.trials = nil
+	s.groups = nil
 	s.groups = s.grouped()
 	return s
 }
@@ -87,7 +89,12 @@ func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
 		most := min(n, 3)
 		s := studyOf(t, topology, most, true)
 		require.Len(t, s.Parts, n)
-		lost := func(failed int) float64 { return map[bool]float64{true: 0, false: 1}[n-failed > n/2] }
+		lost := func(failed int) float64 {
+			if n-failed > n/2 {
+				return 0
+			}
+			return 1
+		}
 		shown := shortly(t, Play{s, sequence{0, 1, 2}[:most], 1})
 		for failed := 1; failed <= most; failed++ {
 			assert.Equal(t, lost(failed), shown.Down[failed-1][Write].Settled, "%s without %d members", topology, failed)
@@ -140,7 +147,9 @@ func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
 	s := &Study{Parts: []Part{{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
 		{Name: "zone/a", Kind: Zone, Machines: []string{"lb-1", "cp-1"}},
 		{Name: "haproxy@lb-1", Kind: Process, Machines: []string{"lb-1"}}}}
-	machine, zone, process := sequence{0}, sequence{1}, sequence{2}
+	machine := sequence{0}
+	zone := sequence{1}
+	process := sequence{2}
 	assert.True(t, s.contains(zone, machine))
 	for _, other := range []sequence{machine, zone} {
 		assert.False(t, s.contains(process, other))

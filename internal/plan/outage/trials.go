@@ -159,7 +159,9 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 	if result == nil {
 		return nil, err
 	}
-	lost, began, works := map[Promise]Phase{}, *s.Steps[len(s.Steps)-2].At, time.Duration(0)
+	lost := map[Promise]Phase{}
+	began := *s.Steps[len(s.Steps)-2].At
+	works := time.Duration(0)
 	succeeded := err == nil
 	for i := range result.Traffic {
 		t := &result.Traffic[i]

@@ -70,7 +70,9 @@ func (w *watch) finish() (*runner.Result, error) {
 }
 
 func (w *watch) look() {
-	world, healthy, overdue := w.Cluster.World(), 0.0, 0.0
+	world := w.Cluster.World()
+	healthy := 0.0
+	overdue := 0.0
 	served := slices.ContainsFunc(world.APIReady(), func(r truth.Ready) bool { return r.Ready })
 	for _, object := range world.Objects(api.Nodes) {
 		node, ok := object.(*corev1.Node)
@@ -88,7 +90,8 @@ func (w *watch) look() {
 			}
 			continue
 		}
-		if healthy++; marked {
+		healthy++
+		if marked {
 			w.alarms++
 		}
 		age := w.Kernel.Now().Sub(world.Heartbeat(node.Name))
@@ -144,14 +147,17 @@ type Alarms struct {
 }
 
 func (s *Study) alarms(rates *availability.Rates) Alarms {
-	found, noticed, most := Alarms{Runs: []string{}}, 0.0, 0.0
+	found := Alarms{Runs: []string{}}
+	noticed := 0.0
+	most := 0.0
 	var worst []string
 	for _, g := range s.groups {
 		for _, i := range g.parts {
 			perRun := float64(s.parts(sequence{i})[0].Rate(rates).PerYear) / float64(len(s.samples(i)))
 			for n, o := range s.samples(i) {
 				command, perYear := Play{s, sequence{i}, uint64(n + 1)}.Command, perRun*float64(o.Alarms)
-				if found.PerYear += perYear; perYear > most {
+				found.PerYear += perYear
+				if perYear > most {
 					most, worst = perYear, []string{command()}
 				}
 				if g.name == string(spec.RoleWorker) && o.Noticed > 0 {

@@ -294,7 +294,8 @@ func (a *aftermath) findMissing() {
 		switch node := pod.Spec.NodeName; {
 		case now[pod.UID] || node == "" || pod.DeletionTimestamp != nil || ofItsNode(pod) || ownedBy(pod, "Job"):
 		case a.up[node]: // nothing but preemption removes a pod from a healthy node here
-			if a.Preempted++; bare { // with enough room it would still run
+			a.Preempted++
+			if bare { // with enough room it would still run
 				waiting = append(waiting, pod)
 			}
 		case bare:
@@ -310,7 +311,8 @@ func (a *aftermath) findMissing() {
 func (a *aftermath) findRefused() {
 	for _, set := range objects[*appsv1.ReplicaSet](a.tally, api.ReplicaSets) {
 		missing, why := notCreated(set)
-		if missing -= a.refused[set.UID]; missing <= 0 {
+		missing -= a.refused[set.UID]
+		if missing <= 0 {
 			continue
 		}
 		rule := "admission"

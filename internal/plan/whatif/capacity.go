@@ -105,9 +105,17 @@ func Measure(d *dump.Dump, e Event, look time.Duration, progress func(time.Durat
 	k := new(first.Capacity)
 	c.Capacity = k
 	k.Fits = k.NoRoom+k.Stuck == 0
-	k.MoreNodes, k.Add, k.Least, k.Runs = len(nodes), add, least, len(s.played)-1
-	k.Stuck, k.Obstacles, k.Budgets, k.Settled = last.Stuck, last.Obstacles, last.Budgets, max(k.Settled, last.Settled)
-	k.CPU.Stuck, k.Memory.Stuck, k.Pods.Stuck = last.CPU.Stuck, last.Memory.Stuck, last.Pods.Stuck
+	k.MoreNodes = len(nodes)
+	k.Add = add
+	k.Least = least
+	k.Runs = len(s.played) - 1
+	k.Stuck = last.Stuck
+	k.Obstacles = last.Obstacles
+	k.Budgets = last.Budgets
+	k.Settled = max(k.Settled, last.Settled)
+	k.CPU.Stuck = last.CPU.Stuck
+	k.Memory.Stuck = last.Memory.Stuck
+	k.Pods.Stuck = last.Pods.Stuck
 	return c, nil
 }
 

@@ -145,14 +145,17 @@ func (p *packer) whySpread(pod *corev1.Pod) string {
 		own := &changed.Spec.TopologySpreadConstraints[i]
 		lets := func() bool { s := p.closest(changed); return s == nil || rank(s) > rank(p.closest(pod)) }
 		what := fmt.Sprintf("its topology spread constraint has maxSkew %d over %s", c.MaxSkew, c.TopologyKey)
-		if own.NodeTaintsPolicy = &honor; lets() {
+		own.NodeTaintsPolicy = &honor
+		if lets() {
 			return what + ", and the lost nodes still count as a domain. With nodeTaintsPolicy: Honor they would not"
 		}
-		if own.MinDomains = nil; c.MinDomains != nil && lets() {
+		own.MinDomains = nil
+		if c.MinDomains != nil && lets() {
 			return fmt.Sprintf("%s, and fewer domains are left than minDomains (%d). Lower that, and use "+
 				"nodeTaintsPolicy: Honor", what, *c.MinDomains)
 		}
-		if own.WhenUnsatisfiable = corev1.ScheduleAnyway; lets() {
+		own.WhenUnsatisfiable = corev1.ScheduleAnyway
+		if lets() {
 			return what + ", and no domain that is left may take a pod. With whenUnsatisfiable: ScheduleAnyway one would"
 		}
 	}

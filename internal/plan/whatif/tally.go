@@ -173,7 +173,8 @@ func (t *tally) look(now time.Duration) {
 // follow takes in the pods that have changed.
 func (t *tally) follow() {
 	changes, now, known := t.world.Since(api.Pods, t.position)
-	if t.position = now; !known {
+	t.position = now
+	if !known {
 		t.recount()
 		return
 	}

@@ -108,7 +108,9 @@ func (p *Plan) judge(steps []runner.StepResult, exposed []Exposure) {
 		if i+1 < len(steps) {
 			ends = steps[i+1].T
 		}
-		s.Begins, s.Took, s.Failed = seconds(begins-scenario.LostAt), seconds(ends-begins), ""
+		s.Begins = seconds(begins - scenario.LostAt)
+		s.Took = seconds(ends - begins)
+		s.Failed = ""
 		if step.Exit != 0 {
 			s.Failed = lastLine(step.Stderr)
 		}

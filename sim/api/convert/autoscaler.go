@@ -119,7 +119,8 @@ func autoscalerUp(apiVersion string, raw map[string]any) {
 	if apiVersion == "autoscaling/v1" {
 		cpu := func(from map[string]any, side string) []any {
 			percent := from[side+"CPUUtilizationPercentage"]
-			if delete(from, side+"CPUUtilizationPercentage"); percent == nil {
+			delete(from, side+"CPUUtilizationPercentage")
+			if percent == nil {
 				return nil
 			}
 			return []any{map[string]any{"type": "Resource",
@@ -190,7 +191,8 @@ func annotate(raw map[string]any, name string, value, as any) {
 func takeAnnotation(raw map[string]any, name string) (value any) {
 	annotations := at(at(raw, "metadata"), "annotations")
 	text, has := annotations[annotationPrefix+name].(string)
-	if delete(annotations, annotationPrefix+name); has && len(annotations) == 0 {
+	delete(annotations, annotationPrefix+name)
+	if has && len(annotations) == 0 {
 		delete(at(raw, "metadata"), "annotations")
 	}
 	if kjson.UnmarshalCaseSensitivePreserveInts([]byte(text), &value) != nil {

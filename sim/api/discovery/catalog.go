@@ -168,7 +168,9 @@ func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
 func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource, name string) metav1.APIResource {
 	s := metav1.APIResource{Name: name, Kind: of.GVK.Kind, Namespaced: of.Namespaced, Verbs: []string{"create"}}
 	if obj, gvk := OwnKind(name); obj != nil && gvk.Group != "" {
-		s.Group, s.Version, s.Kind = gvk.Group, gvk.Version, gvk.Kind
+		s.Group = gvk.Group
+		s.Version = gvk.Version
+		s.Kind = gvk.Kind
 	}
 	switch name {
 	case "token":

@@ -33,7 +33,8 @@ type Target struct {
 // Parse reads a path without its query. ok is false if it is not the path of such a document.
 func Parse(path string) (t Target, ok bool) {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
-	if t.Core = parts[0] == "api"; t.Core {
+	t.Core = parts[0] == "api"
+	if t.Core {
 		parts = slices.Insert(parts, 1, "")
 	} else if parts[0] != "apis" || slices.Contains(parts, "") {
 		return t, false

@@ -19,7 +19,8 @@ func Later(obj runtime.Object, path string, minor int) *Finding {
 	t, steps := reflect.TypeOf(obj), strings.Split(path, ".")
 	for _, step := range steps[:len(steps)-1] {
 		name, _, _ := strings.Cut(step, "[")
-		if t = typeOf(t, name); t == nil {
+		t = typeOf(t, name)
+		if t == nil {
 			return nil
 		}
 	}
@@ -44,7 +45,8 @@ func element(t reflect.Type) reflect.Type {
 
 // typeOf returns the type of a field, or of a map's values; nil: there is no such field.
 func typeOf(t reflect.Type, name string) reflect.Type {
-	switch t = element(t); t.Kind() {
+	t = element(t)
+	switch t.Kind() {
 	case reflect.Map:
 		return t.Elem()
 	case reflect.Struct:

@@ -39,7 +39,8 @@ func (o *Owners) Note(w *Write, stored api.Object) {
 	h.notes = slices.DeleteFunc(h.notes, func(n note) bool { // a restore of etcd has undone these
 		return w.Old != nil && api.Revision(n.stored) > api.Revision(w.Old)
 	})
-	if h.notes = append(h.notes, note{w, stored}); len(h.notes) > maxNotes {
+	h.notes = append(h.notes, note{w, stored})
+	if len(h.notes) > maxNotes {
 		h.notes = slices.Delete(h.notes, 1, 2)
 	}
 }
@@ -67,7 +68,9 @@ func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
 		if n.Old != nil {
 			past.catchUp(n.Old)
 		}
-		past.entries, past.object, past.time = o.Update(n.Write, past.entries), n.stored, n.Time
+		past.entries = o.Update(n.Write, past.entries)
+		past.object = n.stored
+		past.time = n.Time
 	}
 	past.catchUp(obj)
 	return past.entries
@@ -204,7 +207,9 @@ func withoutAdmission(pod *corev1.Pod) {
 	if spec.ServiceAccountName == "default" {
 		spec.ServiceAccountName, spec.DeprecatedServiceAccount = "", ""
 	}
-	spec.Priority, spec.PreemptionPolicy, pod.Status.QOSClass = nil, nil, ""
+	spec.Priority = nil
+	spec.PreemptionPolicy = nil
+	pod.Status.QOSClass = ""
 	if pod.Status.Phase == corev1.PodPending {
 		pod.Status.Phase = ""
 	}
@@ -248,7 +253,8 @@ func withStatusOf(old, obj api.Object) api.Object {
 	if api.ResourceOf(obj) == api.Deployments {
 		const revision = "deployment.kubernetes.io/revision"
 		annotations := maps.Clone(obj.GetAnnotations())
-		if delete(annotations, revision); old.GetAnnotations()[revision] != "" && annotations != nil {
+		delete(annotations, revision)
+		if old.GetAnnotations()[revision] != "" && annotations != nil {
 			annotations[revision] = old.GetAnnotations()[revision]
 		}
 		mixed.SetAnnotations(annotations)

@@ -109,7 +109,8 @@ func (b *builder) ofGo(t reflect.Type, m markers.Markers) smd.TypeRef {
 	if !slices.ContainsFunc(b.types, func(d smd.TypeDef) bool { return d.Name == *ref.NamedType }) {
 		structure := &smd.Map{ElementRelationship: relationship(b.markers.OfType(t).MapType)}
 		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Atom: smd.Atom{Map: structure}})
-		if structure.Fields = b.fieldsOf(t); structure.Fields == nil {
+		structure.Fields = b.fieldsOf(t)
+		if structure.Fields == nil {
 			structure.ElementType = named(anyByKey)
 		}
 	}

@@ -178,7 +178,8 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 		if v.IsNil() || v.Elem().Kind() != reflect.Struct {
 			return 0
 		}
-		if size = c.structSize(f, v.Elem()); size > 0 {
+		size = c.structSize(f, v.Elem())
+		if size > 0 {
 			size += itself
 		}
 	case reflect.Struct:

@@ -211,7 +211,8 @@ func Unsaid(pod *corev1.Pod, names []corev1.ResourceName) []string {
 				who = append(who, c.Name)
 			}
 		}
-		if slices.Sort(who); len(who) > 0 {
+		slices.Sort(who)
+		if len(who) > 0 {
 			unsaid = append(unsaid, string(wanted)+" for: "+strings.Join(who, ","))
 		}
 	}

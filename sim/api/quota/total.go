@@ -18,7 +18,9 @@ func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limit
 // container needs more, or what the pod itself says (component-helpers resource/helpers.go PodRequests, PodLimits,
 // v0.36). Leaves out: overhead, which RuntimeClasses do not add here.
 func Total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
-	sum, sidecars, least := corev1.ResourceList{}, corev1.ResourceList{}, corev1.ResourceList{}
+	sum := corev1.ResourceList{}
+	sidecars := corev1.ResourceList{}
+	least := corev1.ResourceList{}
 	for i := range spec.Containers {
 		Add(sum, of(&spec.Containers[i].Resources))
 	}

@@ -31,7 +31,9 @@ func (r *Route) options(q *api.Request, release *api.Release) (err error) {
 	case api.Create, api.Update, api.Patch:
 		o := metav1.CreateOptions{DryRun: r.Query["dryRun"], FieldManager: r.Query.Get("fieldManager"),
 			FieldValidation: r.Query.Get("fieldValidation")}
-		q.DryRun, q.FieldManager, q.FieldValidation = len(o.DryRun) > 0, o.FieldManager, o.FieldValidation
+		q.DryRun = len(o.DryRun) > 0
+		q.FieldManager = o.FieldManager
+		q.FieldValidation = o.FieldValidation
 		q.Force = r.Is("force")
 		switch {
 		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // gate ServerSideFieldValidation
@@ -69,7 +71,9 @@ func (r *Route) listOptions(q *api.Request, release *api.Release) error {
 	if o.Watch {
 		q.AllowWatchBookmarks, q.SendInitialEvents = o.AllowWatchBookmarks, ptr.Deref(o.SendInitialEvents, false)
 		q.SkipInitialEvents = !ptr.Deref(o.SendInitialEvents, true)
-		q.TimeoutSeconds, q.Limit, q.Within = ptr.Deref(o.TimeoutSeconds, 0), 0, 0
+		q.TimeoutSeconds = ptr.Deref(o.TimeoutSeconds, 0)
+		q.Limit = 0
+		q.Within = 0
 	}
 	return nil
 }

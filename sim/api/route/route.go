@@ -45,7 +45,9 @@ func Parse(method, text string) (*Route, error) {
 	case len(parts) > 2 && parts[0] == "api":
 		r.Version, parts = parts[1], parts[2:]
 	case len(parts) > 3 && parts[0] == "apis":
-		r.Group, r.Version, parts = parts[1], parts[2], parts[3:]
+		r.Group = parts[1]
+		r.Version = parts[2]
+		parts = parts[3:]
 	default:
 		return r, nil
 	}
@@ -60,7 +62,9 @@ func Parse(method, text string) (*Route, error) {
 		r.Below = strings.Join(parts[3:], "/")
 	}
 	parts = append(parts, "", "")
-	r.Resource, r.Name, r.Subresource = parts[0], parts[1], parts[2]
+	r.Resource = parts[0]
+	r.Name = parts[1]
+	r.Subresource = parts[2]
 	r.Verb = r.verb(watch)
 	return r, nil
 }

@@ -18,7 +18,8 @@ var eventFields = [...]string{"regarding.kind", "regarding.namespace", "regardin
 // UseVersion tells a request which version its URL names. Errors: 400 for a field that this version cannot select by,
 // and 501 for what ksim does not model in it.
 func UseVersion(q *api.Request, m *api.Mapping) (err error) {
-	switch q.View = m.View(); {
+	q.View = m.View()
+	switch {
 	case q.View == nil:
 	case q.Subresource == "scale" && q.Verb == api.Update:
 		return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 501,

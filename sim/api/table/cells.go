@@ -141,7 +141,8 @@ func Metric(h *autoscalingv2.HorizontalPodAutoscaler, i int) (now, amount, targe
 	} else if i < len(all) && all[i].ContainerResource != nil {
 		is = all[i].ContainerResource.Current
 	}
-	if now = "<unknown>"; is.AverageValue != nil {
+	now = "<unknown>"
+	if is.AverageValue != nil {
 		now = is.AverageValue.String()
 	}
 	switch {

@@ -341,7 +341,10 @@ func componentStatusCells(obj api.Object, _ time.Time) []string {
 	status := obj.(*corev1.ComponentStatus)
 	for _, c := range status.Conditions {
 		if c.Type == corev1.ComponentHealthy {
-			health := map[bool]string{true: "Healthy", false: "Unhealthy"}[c.Status == corev1.ConditionTrue]
+			health := "Unhealthy"
+			if c.Status == corev1.ConditionTrue {
+				health = "Healthy"
+			}
 			return []string{obj.GetName(), health, c.Message, c.Error}
 		}
 	}

@@ -95,7 +95,9 @@ func policyTable(res *api.Resource) table {
 }
 
 func apiServiceCells(obj api.Object, now time.Time) []string {
-	content, service, available := obj.(*unstructured.Unstructured).Object, "Local", "Unknown"
+	content := obj.(*unstructured.Unstructured).Object
+	service := "Local"
+	available := "Unknown"
 	if ref, found, _ := unstructured.NestedMap(content, "spec", "service"); found && ref != nil {
 		service = fmt.Sprintf("%v/%v", ref["namespace"], ref["name"])
 	}
@@ -175,13 +177,18 @@ func flowSchemaCells(obj api.Object, now time.Time) []string {
 
 func priorityLevelCells(obj api.Object, now time.Time) []string {
 	p := obj.(*flowcontrolv1.PriorityLevelConfiguration)
-	shares, queues, hand, length := "<none>", "<none>", "<none>", "<none>"
+	shares := "<none>"
+	queues := "<none>"
+	hand := "<none>"
+	length := "<none>"
 	if limited := p.Spec.Limited; limited != nil {
 		if limited.NominalConcurrencyShares != nil {
 			shares = fmt.Sprint(*limited.NominalConcurrencyShares)
 		}
 		if q := limited.LimitResponse.Queuing; q != nil {
-			queues, hand, length = fmt.Sprint(q.Queues), fmt.Sprint(q.HandSize), fmt.Sprint(q.QueueLengthLimit)
+			queues = fmt.Sprint(q.Queues)
+			hand = fmt.Sprint(q.HandSize)
+			length = fmt.Sprint(q.QueueLengthLimit)
 		}
 	}
 	return []string{p.Name, string(p.Spec.Type), shares, queues, hand, length, age(obj, now)}

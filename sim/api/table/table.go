@@ -184,7 +184,11 @@ func nodeCells(obj api.Object, now time.Time, minor int) []string {
 	status := "Unknown"
 	for _, c := range node.Status.Conditions {
 		if c.Type == corev1.NodeReady {
-			status = map[bool]string{true: "Ready", false: "NotReady"}[c.Status == corev1.ConditionTrue]
+			if c.Status == corev1.ConditionTrue {
+				status = "Ready"
+			} else {
+				status = "NotReady"
+			}
 		}
 	}
 	if node.Spec.Unschedulable {
@@ -325,7 +329,8 @@ func externalCell(s *corev1.Service) string {
 		for _, i := range s.Status.LoadBalancer.Ingress {
 			balancers = append(balancers, i.IP+i.Hostname)
 		}
-		if list = append(balancers, list...); len(list) == 0 {
+		list = append(balancers, list...)
+		if len(list) == 0 {
 			return "<pending>"
 		}
 	}
@@ -334,7 +339,9 @@ func externalCell(s *corev1.Service) string {
 
 func eventCells(obj api.Object, now time.Time) []string {
 	e := obj.(*corev1.Event)
-	first, last, times := since(e.FirstTimestamp, now), since(e.LastTimestamp, now), max(e.Count, 1)
+	first := since(e.FirstTimestamp, now)
+	last := since(e.LastTimestamp, now)
+	times := max(e.Count, 1)
 	if e.FirstTimestamp.IsZero() {
 		first = since(metav1.Time(e.EventTime), now)
 	}

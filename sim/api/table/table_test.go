@@ -40,7 +40,11 @@ func TestColumnsAreThoseOfTheRelease(t *testing.T) {
 			var names []string
 			for _, c := range Make(tt.res, nil, time.Time{}, minor).ColumnDefinitions {
 				c.Name = strings.ToUpper(c.Name)
-				names = append(names, map[bool]string{true: "[" + c.Name + "]", false: c.Name}[c.Priority > 0])
+				heading := c.Name
+				if c.Priority > 0 {
+					heading = "[" + c.Name + "]"
+				}
+				names = append(names, heading)
 			}
 			assert.Equal(t, tt.want, strings.Join(names, ","), "v1.%d", minor)
 		}

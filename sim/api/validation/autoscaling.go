@@ -53,7 +53,8 @@ func (f *found) metric(m *autoscalingv2.MetricSpec, at *field.Path) {
 		if !is {
 			return
 		}
-		if present = append(present, name); len(present) == 1 {
+		present = append(present, name)
+		if len(present) == 1 {
 			check(at.Child(name))
 		}
 	}

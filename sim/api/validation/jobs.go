@@ -115,7 +115,8 @@ func countIndexes(text string, end int) (total int, err error) {
 			case n <= last:
 				return 0, fmt.Errorf("non-increasing order, previous: %d, current: %d", last, n)
 			}
-			if last = n; i == 0 {
+			last = n
+			if i == 0 {
 				first = n
 			}
 		}

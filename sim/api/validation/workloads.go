@@ -262,7 +262,9 @@ func (f *found) statefulSetStrategy(s *appsv1.StatefulSetUpdateStrategy, at *fie
 func (f *found) updatedStatefulSet(s, old *appsv1.StatefulSet) {
 	f.statefulSetSpec(&s.Spec)
 	fixed := s.Spec
-	fixed.Replicas, fixed.Template, fixed.UpdateStrategy = old.Spec.Replicas, old.Spec.Template, old.Spec.UpdateStrategy
+	fixed.Replicas = old.Spec.Replicas
+	fixed.Template = old.Spec.Template
+	fixed.UpdateStrategy = old.Spec.UpdateStrategy
 	fixed.MinReadySeconds, fixed.Ordinals = old.Spec.MinReadySeconds, old.Spec.Ordinals
 	fixed.RevisionHistoryLimit = old.Spec.RevisionHistoryLimit
 	fixed.PersistentVolumeClaimRetentionPolicy = old.Spec.PersistentVolumeClaimRetentionPolicy

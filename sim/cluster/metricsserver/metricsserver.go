@@ -72,7 +72,8 @@ func (s *Server) scrape() {
 				if readings, ok := answer.(*metrics.Readings); ok {
 					batch[node.Name] = readings
 				}
-				if open--; open == 0 {
+				open--
+				if open == 0 {
 					s.store(batch)
 				}
 			})
@@ -117,7 +118,9 @@ func (s *Server) storePods(before, now *metrics.Readings) {
 		first, known := earlier[run(r)]
 		window := now.At.Sub(before.At)
 		if age := now.At.Sub(r.Started); age >= freshWindow && age < s.resolution {
-			first, known, window = metrics.Reading{}, true, age
+			first = metrics.Reading{}
+			known = true
+			window = age
 		}
 		if !known {
 			incomplete = append(incomplete, key)

@@ -100,7 +100,8 @@ func (q *request) wantedBy(o *ownership, existing api.Object, scale *autoscaling
 	if o == nil {
 		return q.wanted(seen)
 	}
-	if o.Scale = scale; q.applies() {
+	o.Scale = scale
+	if q.applies() {
 		return q.applied(o)
 	}
 	if o.tracked && scale == nil && q.Verb == api.Patch {
@@ -189,7 +190,9 @@ func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
 			"was found", obj.GetUID()))
 	}
 	patch, create := q.Request, *q.Request
-	create.Verb, create.Object, create.Patch = api.Create, obj, nil
+	create.Verb = api.Create
+	create.Object = obj
+	create.Patch = nil
 	if who, held := subjectOf(&create); held && q.server.roles {
 		if allowed, err := q.server.may(p, who, actionOf(&create)); !allowed {
 			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, actionOf(&create).refusal(who.name, err))

@@ -12,7 +12,9 @@ import (
 // signRequester says who asks for the certificate, whatever the object said.
 func (q *request) signRequester(r *certificatesv1.CertificateSigningRequest) {
 	who := userOf(q.Request, q.server.release)
-	r.Spec.Username, r.Spec.UID, r.Spec.Groups = who.Username, who.UID, who.Groups
+	r.Spec.Username = who.Username
+	r.Spec.UID = who.UID
+	r.Spec.Groups = who.Groups
 	r.Spec.Extra = extraAs[certificatesv1.ExtraValue](who.Extra)
 }
 

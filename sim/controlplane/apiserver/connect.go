@@ -70,8 +70,12 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 	}
 	resp := answer.(*api.Response)
 	if resp.Status >= 400 {
+		var reason metav1.StatusReason
+		if resp.Status == 400 {
+			reason = metav1.StatusReasonBadRequest
+		}
 		return nil, &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: int32(resp.Status),
-			Reason:  map[bool]metav1.StatusReason{true: metav1.StatusReasonBadRequest}[resp.Status == 400],
+			Reason:  reason,
 			Message: resp.Body}}
 	}
 	return resp, nil

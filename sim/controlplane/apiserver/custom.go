@@ -205,7 +205,8 @@ func (q *request) deleteDefinition(p *sim.Proc) (*api.Response, error) {
 // careForDefinitions has the controllers of definitions look at all of them.
 func (s *Server) careForDefinitions() {
 	c := &s.custom
-	if c.again = true; c.working {
+	c.again = true
+	if c.working {
 		return
 	}
 	c.working = true

@@ -189,7 +189,9 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 		one := *q
 		r := *q.Request
 		one.Request = &r
-		r.Verb, r.Namespace, r.Name = api.Delete, item.GetNamespace(), item.GetName()
+		r.Verb = api.Delete
+		r.Namespace = item.GetNamespace()
+		r.Name = item.GetName()
 		err := one.askWebhooks(p)
 		if err == nil {
 			_, err = one.deleteObject(p)

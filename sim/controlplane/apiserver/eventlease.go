@@ -34,6 +34,8 @@ func (l *eventLeases) get(p *sim.Proc, q *request) (int64, error) {
 		return 0, err
 	}
 	p.Because(q.cause)
-	l.id, l.used, l.expires = resp.ID, 1, p.Now().Add(ttl)
+	l.id = resp.ID
+	l.used = 1
+	l.expires = p.Now().Add(ttl)
 	return l.id, nil
 }

@@ -79,7 +79,8 @@ func (e *evicting) run(p *sim.Proc) error {
 	}
 	guarded := false // the pod must not have changed meanwhile
 	if pdb != nil {
-		if guarded = e.unhealthyMayGo(pdb); !guarded {
+		guarded = e.unhealthyMayGo(pdb)
+		if !guarded {
 			if err := e.decrement(p, pdb); err != nil {
 				return err
 			}
@@ -94,7 +95,9 @@ func (e *evicting) run(p *sim.Proc) error {
 
 func (e *evicting) readPod(p *sim.Proc) error {
 	r := *e.Request
-	r.Verb, r.Subresource, r.ResourceVersion = api.Get, "", ""
+	r.Verb = api.Get
+	r.Subresource = ""
+	r.ResourceVersion = ""
 	get := *e.request
 	get.Request = &r
 	obj, err := get.getObject(p)
@@ -121,7 +124,9 @@ func (e *evicting) ignoresBudget() bool {
 func (e *evicting) budget(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
 	list := e.server.newRequest(&api.Request{Verb: api.List, Resource: api.PodDisruptionBudgets, Namespace: e.Namespace,
 		User: loopbackUser, UserAgent: e.UserAgent})
-	list.deadline, list.cause, list.mutating = e.deadline, e.cause, true
+	list.deadline = e.deadline
+	list.cause = e.cause
+	list.mutating = true
 	found, err := list.list(p)
 	if err != nil {
 		return nil, err
@@ -266,7 +271,9 @@ func (e *evicting) delete(p *sim.Proc, guarded bool) error {
 	del := *e.request
 	r := *e.Request
 	del.Request = &r
-	r.Verb, r.GracePeriodSeconds, r.Preconditions = api.Delete, e.options.GracePeriodSeconds, e.options.Preconditions
+	r.Verb = api.Delete
+	r.GracePeriodSeconds = e.options.GracePeriodSeconds
+	r.Preconditions = e.options.Preconditions
 	r.PropagationPolicy = e.options.PropagationPolicy
 	if guarded && (r.Preconditions == nil || r.Preconditions.ResourceVersion == nil) {
 		pre := metav1.Preconditions{ResourceVersion: &e.pod.ResourceVersion}

@@ -114,8 +114,11 @@ func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList)
 	say := func(words ...string) { wrong = append(wrong, errors.New(strings.Join(words, ""))) }
 	per := " per " + string(limit.Type) + " is "
 	for _, name := range quota.Names(limit.Min) {
-		least, request, requested, most, limited := limit.Min[name], requests[name], has(requests, name), limits[name],
-			has(limits, name)
+		least := limit.Min[name]
+		request := requests[name]
+		requested := has(requests, name)
+		most := limits[name]
+		limited := has(limits, name)
 		what := "minimum " + string(name) + " usage" + per + least.String()
 		switch {
 		case !requested:
@@ -127,8 +130,11 @@ func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList)
 		}
 	}
 	for _, name := range quota.Names(limit.Max) {
-		top, request, requested, most, limited := limit.Max[name], requests[name], has(requests, name), limits[name],
-			has(limits, name)
+		top := limit.Max[name]
+		request := requests[name]
+		requested := has(requests, name)
+		most := limits[name]
+		limited := has(limits, name)
 		what := "maximum " + string(name) + " usage" + per + top.String()
 		ofClaim := limit.Type == corev1.LimitTypePersistentVolumeClaim
 		switch {
@@ -143,7 +149,9 @@ func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList)
 		}
 	}
 	for _, name := range quota.Names(limit.MaxLimitRequestRatio) {
-		ratio, request, most := limit.MaxLimitRequestRatio[name], requests[name], limits[name]
+		ratio := limit.MaxLimitRequestRatio[name]
+		request := requests[name]
+		most := limits[name]
 		what := string(name) + " max limit to request ratio" + per + ratio.String()
 		switch {
 		case request.IsZero():

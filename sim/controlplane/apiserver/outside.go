@@ -82,7 +82,9 @@ func (q *request) put(p *sim.Proc) (*api.Response, error) {
 		return nil, q.conflict(uidMismatch(uid, ""))
 	}
 	own := *q.Request
-	own.Verb, own.Object, q.Request = api.Create, fresh, &own
+	own.Verb = api.Create
+	own.Object = fresh
+	q.Request = &own
 	fresh.SetResourceVersion("")
 	if who, held := subjectOf(&own); held && q.server.roles {
 		a := actionOf(&own)
@@ -107,7 +109,8 @@ func (s *Server) whenCached(r *api.Resource, next func()) {
 		g.cache = nil
 	}
 	fresh := g.cache == nil
-	if s.whenListed(&g.cache, r, next); fresh {
+	s.whenListed(&g.cache, r, next)
+	if fresh {
 		s.caches = append(s.caches, g.cache)
 	}
 }

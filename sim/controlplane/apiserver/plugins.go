@@ -62,8 +62,11 @@ func (o *options) checkPlugins() error {
 		enabled := i < len(o.enabledPlugins)
 		switch {
 		case !slices.Contains(known, name):
-			return fmt.Errorf("%s-admission-plugins plugin %q is unknown",
-				map[bool]string{true: "enable", false: "disable"}[enabled], name)
+			verb := "disable"
+			if enabled {
+				verb = "enable"
+			}
+			return fmt.Errorf("%s-admission-plugins plugin %q is unknown", verb, name)
 		case enabled && slices.Contains(o.disabledPlugins, name):
 			return fmt.Errorf("[%s] in enable-admission-plugins and disable-admission-plugins overlapped", name)
 		}

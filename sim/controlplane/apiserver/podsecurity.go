@@ -166,7 +166,8 @@ func (q *request) admitPolicy(ns, old *corev1.Namespace) error {
 	was := unrestricted()
 	if old != nil {
 		before, wrongBefore := policyOf(old.Labels)
-		if was = before; wrong != nil && wrongBefore != nil {
+		was = before
+		if wrong != nil && wrongBefore != nil {
 			return nil
 		}
 	}

@@ -60,7 +60,8 @@ func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Obj
 		for _, name := range quota.Names(usage) {
 			more := usage[name].DeepCopy()
 			more.Sub(before[name])
-			if usage[name] = more; more.Sign() <= 0 {
+			usage[name] = more
+			if more.Sign() <= 0 {
 				delete(usage, name)
 			}
 		}
@@ -118,7 +119,8 @@ func (q *request) exceeds(r *corev1.ResourceQuota, obj api.Object, names []corev
 			return q.forbidden("status unknown for quota: %s, resources: %s", r.Name, strings.Trim(fmt.Sprint(names), "[]"))
 		}
 		more := usage[name]
-		if used.Add(more); !more.IsZero() && used.Cmp(r.Status.Hard[name]) > 0 {
+		used.Add(more)
+		if !more.IsZero() && used.Cmp(r.Status.Hard[name]) > 0 {
 			over = append(over, name)
 		}
 	}

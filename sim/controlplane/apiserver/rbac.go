@@ -126,7 +126,8 @@ func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reaso
 		return true, "", nil
 	}
 	err = s.visitRules(p, who, a.namespace, func(b *binding, rules []rbacv1.PolicyRule) (enough bool) {
-		if allowed = slices.ContainsFunc(rules, a.allowedBy); allowed {
+		allowed = slices.ContainsFunc(rules, a.allowedBy)
+		if allowed {
 			reason = "RBAC: allowed by " + b.String()
 		}
 		return allowed
@@ -150,7 +151,9 @@ type binding struct {
 
 // String describes it as a review does (rbac.go clusterRoleBindingDescriber, roleBindingDescriber, describeSubject).
 func (b *binding) String() string {
-	kind, name, subject := "ClusterRoleBinding", b.name, b.subject.Name
+	kind := "ClusterRoleBinding"
+	name := b.name
+	subject := b.subject.Name
 	if b.namespace != "" {
 		kind, name = "RoleBinding", b.name+"/"+b.namespace
 	}

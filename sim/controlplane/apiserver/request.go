@@ -149,7 +149,8 @@ func (s *Server) noteExpiry(now bool) {
 	if s.refused == now {
 		return
 	}
-	if s.refused = now; now {
+	s.refused = now
+	if now {
 		s.scope.Emit(sim.Event{Level: sim.Story, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
 			Message: "the certificate of the API server has expired: clients refuse to connect"})
 	}

@@ -67,13 +67,15 @@ func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) er
 	switch o := answer.(type) {
 	case *authorizationv1.SelfSubjectAccessReview:
 		q := question{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
-		if wrong = q.check(); len(wrong) == 0 {
+		wrong = q.check()
+		if len(wrong) == 0 {
 			who, held := subjectOf(r)
 			o.Status = s.status(p, who, held, q)
 		}
 	case *authorizationv1.SubjectAccessReview:
 		q := question{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
-		if wrong = append(q.check(), checkSubject(&o.Spec)...); len(wrong) == 0 {
+		wrong = append(q.check(), checkSubject(&o.Spec)...)
+		if len(wrong) == 0 {
 			o.Status = s.status(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	case *authorizationv1.LocalSubjectAccessReview:

@@ -276,7 +276,9 @@ func TestDeletionOfAPodIsAMarkThatCanOnlyBeShortened(t *testing.T) {
 		}
 		return resp.Object.(*corev1.Pod), nil
 	}
-	ten, forty, zero := int64(10), int64(40), int64(0)
+	ten := int64(10)
+	forty := int64(40)
+	zero := int64(0)
 	require.NoError(t, b.deletePod("web-1", &forty))
 	pod, err := get()
 	require.NoError(t, err)

@@ -159,7 +159,8 @@ func (e *entry) hold(v *version) {
 // will look at it again.
 func (e *entry) release() {
 	if v := e.current; v != nil {
-		if v.holders--; v.holders == 0 {
+		v.holders--
+		if v.holders == 0 {
 			v.object = nil
 		}
 	}

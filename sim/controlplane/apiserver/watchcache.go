@@ -112,14 +112,18 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 		c.byNode = map[string]map[string]*entry{}
 	}
 	for _, kv := range kvs {
-		key, e, v := kv.Name(), c.newEntry(), c.server.family.recents.version(c.resource, kv, nil)
+		key := kv.Name()
+		e := c.newEntry()
+		v := c.server.family.recents.version(c.resource, kv, nil)
 		e.hold(v)
 		c.objects[key] = e
 		c.order.sorted.Insert(key)
 		c.index(e, nil, v)
 	}
 	clear(c.window)
-	c.start, c.size, c.dropped = 0, 0, false
+	c.start = 0
+	c.size = 0
+	c.dropped = false
 	c.listed, c.revision = revision, revision
 	c.failing = false
 	c.setReady()
@@ -213,7 +217,8 @@ func (c *watchCache) process(e *raft.Event) {
 		c.order.sorted.Delete(key)
 	} else {
 		var known *names
-		if ev.cause, known = family.saw(key, e.Kv.Value(), from, ev.revision); ev.previous != nil {
+		ev.cause, known = family.saw(key, e.Kv.Value(), from, ev.revision)
+		if ev.previous != nil {
 			known = ev.previous.names
 		}
 		ev.current = family.recents.version(c.resource, e.Kv, known)
@@ -243,7 +248,8 @@ type keyOrder struct {
 }
 
 func (o *keyOrder) insert(key string, c *watchCache) {
-	if o.fresh = append(o.fresh, key); len(o.fresh) > 1<<10+len(c.objects) {
+	o.fresh = append(o.fresh, key)
+	if len(o.fresh) > 1<<10+len(c.objects) {
 		c.inOrder()
 	}
 }

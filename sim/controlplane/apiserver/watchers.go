@@ -131,7 +131,8 @@ func (s *watcherSet) remove(w *watcher) {
 	w.closed = true
 	w.timer.Stop()
 	s.all.remove(w, inCache)
-	if w.group.remove(w, inGroup); w.group.first == nil {
+	w.group.remove(w, inGroup)
+	if w.group.first == nil {
 		delete(s.groups, w.scope)
 		s.shapes[w.scope.shape()]--
 	}

@@ -117,7 +117,8 @@ func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error)
 	if n := len(idle); n > 0 {
 		use, idle = idle[n-1], idle[:n-1]
 	}
-	if c.idle[at] = idle; use.transport == nil {
+	c.idle[at] = idle
+	if use.transport == nil {
 		if use.address, err = s.resolve(&w.ClientConfig); err != nil {
 			return err
 		}

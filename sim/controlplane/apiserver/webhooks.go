@@ -73,7 +73,8 @@ func (q *request) validate(p *sim.Proc, a admission) error {
 	for i := range hooks {
 		q.server.scope.Go("webhook", func(own *sim.Proc) {
 			first = cmp.Or(first, q.callWebhook(own, &hooks[i]))
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				done.Resolve(true, nil)
 			}
 		})

@@ -220,13 +220,16 @@ func (c *attachDetach) mayDetach(volume string, a *storagev1.VolumeAttachment) b
 	event := sim.Event{Level: sim.Story, Object: "persistentvolume/" + volume, Related: nodeObject(a.Spec.NodeName),
 		Wait: maxWaitForUnmount, Setting: "maxWaitForUnmountDuration"}
 	if left >= 0 {
-		if event.Reason = "DetachWaits"; c.waits[a.Name] == 0 {
+		event.Reason = "DetachWaits"
+		if c.waits[a.Name] == 0 {
 			c.waits[a.Name] = c.scope.Emit(event)
 		}
 		c.queue.AddAfter(volume, left+1)
 		return false
 	}
-	event.Reason, event.Since, event.Cause = "ForceDetach", c.waits[a.Name], c.waits[a.Name]
+	event.Reason = "ForceDetach"
+	event.Since = c.waits[a.Name]
+	event.Cause = c.waits[a.Name]
 	c.emit(event)
 	return true
 }

@@ -256,8 +256,12 @@ func (dsc *daemonSetController) cleanupHistory(p *sim.Proc, ds *appsv1.DaemonSet
 func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, hash string, observed bool) error {
 	byNode := dsc.podsByTarget(ds)
 	status := *ds.Status.DeepCopy()
-	status.DesiredNumberScheduled, status.CurrentNumberScheduled, status.NumberMisscheduled = 0, 0, 0
-	status.NumberReady, status.UpdatedNumberScheduled, status.NumberAvailable = 0, 0, 0
+	status.DesiredNumberScheduled = 0
+	status.CurrentNumberScheduled = 0
+	status.NumberMisscheduled = 0
+	status.NumberReady = 0
+	status.UpdatedNumberScheduled = 0
+	status.NumberAvailable = 0
 	now := dsc.now()
 	for i := range dsc.nodes.Len() {
 		node := dsc.nodes.At(i)

@@ -384,7 +384,8 @@ func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 	for i, rs := range sets {
 		share := int32(0)
 		if toAdd != 0 && added != toAdd {
-			if share = r.fraction(rs); toAdd > 0 {
+			share = r.fraction(rs)
+			if toAdd > 0 {
 				share = min(share, toAdd-added)
 			} else {
 				share = max(share, toAdd-added)
@@ -408,7 +409,8 @@ func (r *rollout) fraction(rs *appsv1.ReplicaSet) int32 {
 	surge, _ := r.fenceposts()
 	before, ok := annotatedNumber(rs, maxReplicasAnnotation)
 	if !ok || before == 0 {
-		if before = r.d.Status.Replicas; before == 0 {
+		before = r.d.Status.Replicas
+		if before == 0 {
 			return 0
 		}
 	}

@@ -234,7 +234,8 @@ func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, 
 	for _, pod := range pods {
 		ref := controllerOf(pod)
 		if ref == nil {
-			if unmanaged++; !dc.release.BudgetsAllowUnmanaged {
+			unmanaged++
+			if !dc.release.BudgetsAllowUnmanaged {
 				return 0, unmanaged, fmt.Errorf("found no controller ref for pod %q", pod.Name)
 			}
 			continue

@@ -153,7 +153,9 @@ func sameSubsets(a, b []corev1.EndpointSubset) bool {
 
 // write makes or replaces the Endpoints of a Service.
 func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *corev1.Endpoints, exists bool) error {
-	key, before, cause := api.KeyOf(next), next.ResourceVersion, c.kernel.Cause()
+	key := api.KeyOf(next)
+	before := next.ResourceVersion
+	cause := c.kernel.Cause()
 	reason, message := "FailedToCreateEndpoint", "Failed to create endpoint for service %s: %v"
 	send := api.CreateObject[*corev1.Endpoints]
 	if exists {

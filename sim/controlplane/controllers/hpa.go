@@ -167,7 +167,9 @@ func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
 
 // desired returns how many replicas the target should have, and why; ok is false if that cannot be told.
 func (s *scaling) desired(scale *autoscalingv1.Scale, history *scaleHistory) (replicas int32, why string, ok bool) {
-	current, least, most := scale.Spec.Replicas, ptr.Deref(s.hpa.Spec.MinReplicas, 1), s.hpa.Spec.MaxReplicas
+	current := scale.Spec.Replicas
+	least := ptr.Deref(s.hpa.Spec.MinReplicas, 1)
+	most := s.hpa.Spec.MaxReplicas
 	switch {
 	case current == 0:
 		s.set(autoscalingv2.ScalingActive, false, "ScalingDisabled",
@@ -271,5 +273,7 @@ func (s *scaling) set(kind autoscalingv2.HorizontalPodAutoscalerConditionType, h
 	if c.Status != status {
 		c.LastTransitionTime = s.now()
 	}
-	c.Status, c.Reason, c.Message = status, reason, message
+	c.Status = status
+	c.Reason = reason
+	c.Message = message
 }

@@ -38,7 +38,10 @@ func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1
 		g.resource, g.target = spec.Resource.Name, spec.Resource.Target
 	case spec.ContainerResource != nil:
 		c := spec.ContainerResource
-		g.resource, g.target, g.container, kind = c.Name, c.Target, c.Container, "container"
+		g.resource = c.Name
+		g.target = c.Target
+		g.container = c.Container
+		kind = "container"
 	case spec.Pods != nil:
 		return 0, "", &metricError{"FailedGetPodsMetric", "pods",
 			fmt.Errorf("unable to get metric %s: %s", spec.Pods.Metric.Name, noAdapter)}
@@ -66,7 +69,8 @@ func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1
 		}
 		return 0, "", &metricError{"FailedGet" + string(spec.Type) + "Metric", string(g.resource) + " " + kind, err}
 	}
-	if status.Type = spec.Type; g.container == "" {
+	status.Type = spec.Type
+	if g.container == "" {
 		status.Resource = &autoscalingv2.ResourceMetricStatus{Name: g.resource, Current: now}
 	} else {
 		status.ContainerResource = &autoscalingv2.ContainerResourceMetricStatus{Name: g.resource, Current: now,

@@ -101,7 +101,8 @@ func (s indexSet) missing(n, completions int) []int {
 func (s indexSet) String() string {
 	parts := make([]string, len(s))
 	for i, r := range s {
-		switch parts[i] = strconv.Itoa(r.first); r.last - r.first {
+		parts[i] = strconv.Itoa(r.first)
+		switch r.last - r.first {
 		case 0:
 		case 1:
 			parts[i] += "," + strconv.Itoa(r.last)

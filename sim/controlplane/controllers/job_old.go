@@ -103,7 +103,8 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 	if _, err := api.UpdateStatus(p, s.client, s.job.DeepCopy()); err != nil {
 		return newSuccess, err
 	}
-	if s.finished = condition; condition != nil {
+	s.finished = condition
+	if condition != nil {
 		s.recordEnd()
 	}
 	if newFailure && condition == nil {

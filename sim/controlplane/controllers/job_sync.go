@@ -50,7 +50,8 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 		now := jm.now()
 		s.job.Status.StartTime = &now
 	}
-	if s.finished = s.end(); isIndexed(s.job) {
+	s.finished = s.end()
+	if isIndexed(s.job) {
 		s.lookAtIndexes()
 	}
 	suspension, manageErr := false, error(nil)

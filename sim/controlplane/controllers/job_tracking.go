@@ -23,7 +23,9 @@ import (
 func (s *jobSync) noteCounts() bool {
 	status := &s.job.Status
 	before := *status
-	status.Active, status.Ready, status.Terminating = s.active, nil, nil
+	status.Active = s.active
+	status.Ready = nil
+	status.Terminating = nil
 	if s.release.JobReadyPods {
 		status.Ready = &s.ready
 	}

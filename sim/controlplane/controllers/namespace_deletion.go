@@ -204,7 +204,9 @@ func (nm *namespaceController) noteLeftovers(p *sim.Proc, ns *corev1.Namespace, 
 	} {
 		c.Status, c.LastTransitionTime = corev1.ConditionFalse, nm.now()
 		if bad, ok := said[c.Type]; ok {
-			c.Status, c.Reason, c.Message = corev1.ConditionTrue, bad[0], bad[1]
+			c.Status = corev1.ConditionTrue
+			c.Reason = bad[0]
+			c.Message = bad[1]
 		}
 		changed = setNamespaceCondition(&copied.Status, c) || changed
 	}

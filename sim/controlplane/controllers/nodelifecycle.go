@@ -253,7 +253,9 @@ func (nc *nodeLifecycle) forgetDeleted() {
 		h := nc.health[name]
 		nc.kernel.Because(h.deleted)
 		nc.recordNode(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
-		h.zone, h.queuedBy, h.evicted = nil, 0, false
+		h.zone = nil
+		h.queuedBy = 0
+		h.evicted = false
 		nc.registered--
 	}
 }
@@ -338,7 +340,9 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 		nc.kernel.Because(cause)
 		return observed, current, err
 	}
-	h.node, h.ready, h.hasReady = node, readyOf(current), true
+	h.node = node
+	h.ready = readyOf(current)
+	h.hasReady = true
 	h.readyTransition, h.renewed = nc.kernel.Now(), time.Time{}
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
 		h.renewed = h.lease.Spec.RenewTime.Time
@@ -364,7 +368,9 @@ func (nc *nodeLifecycle) observeStatus(h *nodeHealth, node *corev1.Node, current
 	case !had || !current.LastTransitionTime.Time.Equal(h.ready.transition):
 		h.readyTransition = now
 	}
-	h.probe, h.heartbeat, h.ready = now, api.CauseOf(nc.kernel, node), readyOf(current)
+	h.probe = now
+	h.heartbeat = api.CauseOf(nc.kernel, node)
+	h.ready = readyOf(current)
 	if !nc.observeLease(h) {
 		h.lease, h.renewed = nil, time.Time{}
 	}
@@ -419,8 +425,11 @@ func (nc *nodeLifecycle) recordNotReady(h *nodeHealth, current *corev1.NodeCondi
 	trace := sim.Event{Level: sim.Story, Object: nodeObject(h.name), Details: sim.Details{How: "Reported"}}
 	if current.Status == corev1.ConditionUnknown {
 		trace.Cause = nc.silence(h)
-		trace.Since, trace.Wait, trace.Setting = h.heartbeat, nc.options.NodeMonitorGracePeriod, "node-monitor-grace-period"
-		if trace.How = ""; h.setBack {
+		trace.Since = h.heartbeat
+		trace.Wait = nc.options.NodeMonitorGracePeriod
+		trace.Setting = "node-monitor-grace-period"
+		trace.How = ""
+		if h.setBack {
 			trace.How = "OlderHeartbeats"
 		}
 	} else if h.node != nil {
@@ -441,7 +450,9 @@ func (nc *nodeLifecycle) recordNode(name, reason, message string) {
 // markPodsNotReady sets the Ready condition of pods on a lost node to False; nothing else of them changes. It reports
 // whether all could be written.
 func (nc *nodeLifecycle) markPodsNotReady(p *sim.Proc, pods []*corev1.Pod, node string) bool {
-	cause, marked, all := nc.kernel.Cause(), 0, true
+	cause := nc.kernel.Cause()
+	marked := 0
+	all := true
 	for _, pod := range pods {
 		ready := podCondition(pod, corev1.PodReady)
 		if pod.Spec.NodeName != node || ready == nil || ready.Status == corev1.ConditionFalse {

@@ -258,7 +258,9 @@ func (nc *nodeLifecycle) evictFromQueue(p *sim.Proc, name string) bool {
 	}
 	e := sim.Event{Level: sim.Story, Object: nodeObject(name)}
 	if waited := p.Now().Sub(h.queuedAt); waited > time.Second {
-		e.Since, e.Wait, e.Setting = h.queuedBy, waited, "node-eviction-rate"
+		e.Since = h.queuedBy
+		e.Wait = waited
+		e.Setting = "node-eviction-rate"
 	}
 	h.queuedBy = 0
 	nc.tellTaints(e, corev1.TaintEffectNoExecute, []string{wanted}, nil)

@@ -29,7 +29,9 @@ func configMap(name string, uid types.UID, owners ...*corev1.ConfigMap) *corev1.
 // goes; what belongs to the second one, or to another owner besides, stays.
 func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
 	b := newBench(t, 1, "v1.36")
-	first, second, other := configMap("owner", "1"), configMap("owner", "2"), configMap("other", "3")
+	first := configMap("owner", "1")
+	second := configMap("owner", "2")
+	other := configMap("other", "3")
 	for _, cm := range []*corev1.ConfigMap{second, other, configMap("of-the-first", "", first),
 		configMap("of-the-second", "", second), configMap("of-two", "", first, other)} {
 		b.server.Put(cm)

@@ -109,7 +109,8 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}
 			add = false
-			if leaving = err == nil && !used(live, claim); leaving {
+			leaving = err == nil && !used(live, claim)
+			if leaving {
 				err = setProtection(p, c.client, claim, api.ClaimProtection, false)
 			}
 		} else if add {

@@ -117,7 +117,9 @@ func (r *replicaManager) enqueueMatching(pod *corev1.Pod) {
 // createReplicas creates as many pods as are missing (upstream's manageReplicas, when there are too few).
 func (r *replicaManager) createReplicas(p *sim.Proc, missing int, owner api.Object,
 	template *corev1.PodTemplateSpec) error {
-	key, cause, ref := api.KeyOf(owner), r.kernel.Cause(), ownerReference(owner)
+	key := api.KeyOf(owner)
+	cause := r.kernel.Cause()
+	ref := ownerReference(owner)
 	count := min(missing, burstReplicas)
 	r.expectations.ExpectCreations(key, count)
 	created, err := controlplane.SlowStartBatch(p, count, func(p *sim.Proc, _ int) error {

@@ -109,7 +109,8 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 			return err
 		}
 		count = countPods(rs, active, owned)
-		if missing = int(replicasOf(rs.Spec.Replicas)) - len(active); satisfied && missing > 0 {
+		missing = int(replicasOf(rs.Spec.Replicas)) - len(active)
+		if satisfied && missing > 0 {
 			manageErr = rsc.createReplicas(p, missing, rs, &rs.Spec.Template)
 		} else if satisfied && missing < 0 {
 			manageErr = rsc.deleteReplicas(p, rsc.podsToDelete(active, rsc.relatedPods(rs), -missing), rs)

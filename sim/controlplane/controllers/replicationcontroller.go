@@ -94,7 +94,9 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 func (rm *replicationController) status(rc *corev1.ReplicationController, active []*corev1.Pod,
 	manageErr error) corev1.ReplicationControllerStatus {
 	status := *rc.Status.DeepCopy()
-	status.Replicas, status.FullyLabeledReplicas, status.ReadyReplicas = int32(len(active)), 0, 0
+	status.Replicas = int32(len(active))
+	status.FullyLabeledReplicas = 0
+	status.ReadyReplicas = 0
 	status.AvailableReplicas = int32(availableOf(active, rc.Spec.MinReadySeconds, rm.now()))
 	for _, pod := range active {
 		if api.HasLabels(pod.Labels, rc.Spec.Template.Labels) {

@@ -77,7 +77,9 @@ func endpointChanged(old, pod *corev1.Pod) bool {
 
 // podChanged queues the Services that a pod's change is about. Either state may be nil.
 func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
-	changed, before, after := endpointChanged(old, pod), readySince(old), readySince(pod)
+	changed := endpointChanged(old, pod)
+	before := readySince(old)
+	after := readySince(pod)
 	if !changed && before.Equal(after) && api.SameLabels(old.Labels, pod.Labels) {
 		return
 	}

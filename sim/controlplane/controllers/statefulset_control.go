@@ -150,9 +150,13 @@ func (s *statefulSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err er
 		}
 		return true, err
 	}
-	kind, reason, ended := corev1.EventTypeWarning, "RecreatingFailedPod", "failed"
+	kind := corev1.EventTypeWarning
+	reason := "RecreatingFailedPod"
+	ended := "failed"
 	if pod.Status.Phase == corev1.PodSucceeded {
-		kind, reason, ended = corev1.EventTypeNormal, "RecreatingTerminatedPod", "terminated"
+		kind = corev1.EventTypeNormal
+		reason = "RecreatingTerminatedPod"
+		ended = "terminated"
 	}
 	s.control.record(s.set, kind, reason, fmt.Sprintf("StatefulSet %s/%s is recreating %s Pod %s", s.set.Namespace,
 		s.set.Name, ended, pod.Name), pod)

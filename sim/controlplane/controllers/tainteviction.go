@@ -260,7 +260,9 @@ func (tc *taintEviction) deletePod(p *sim.Proc, e eviction) (deleted bool) {
 	message := fmt.Sprintf("Marking for deletion Pod %s", key)
 	trace := sim.Event{Level: sim.Story, Related: nodeObject(e.node), Cause: e.taint, Details: sim.Details{Name: e.name}}
 	if e.taken > 0 {
-		trace.Since, trace.Wait, trace.Setting = e.taint, e.taken, "tolerationSeconds"
+		trace.Since = e.taint
+		trace.Wait = e.taken
+		trace.Setting = "tolerationSeconds"
 	}
 	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // somebody else has deleted it before
 		trace = sim.Event{Level: sim.Detail, Related: trace.Related, Cause: e.taint, Details: sim.Details{Name: e.name}}

@@ -311,8 +311,9 @@ func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 		return nil
 	}
 	copied := claim.DeepCopy()
-	copied.Status.Phase, copied.Status.AccessModes, copied.Status.Capacity = corev1.ClaimBound, v.Spec.AccessModes,
-		v.Spec.Capacity
+	copied.Status.Phase = corev1.ClaimBound
+	copied.Status.AccessModes = v.Spec.AccessModes
+	copied.Status.Capacity = v.Spec.Capacity
 	_, err = api.UpdateStatus(p, c.client, copied)
 	return err
 }
@@ -323,7 +324,9 @@ func (c *volumeController) lost(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 		return nil
 	}
 	copied := claim.DeepCopy()
-	copied.Status.Phase, copied.Status.AccessModes, copied.Status.Capacity = corev1.ClaimLost, nil, nil
+	copied.Status.Phase = corev1.ClaimLost
+	copied.Status.AccessModes = nil
+	copied.Status.Capacity = nil
 	_, err := api.UpdateStatus(p, c.client, copied)
 	c.tell(claim, corev1.EventTypeWarning, reason, message)
 	return err

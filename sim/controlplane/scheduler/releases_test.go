@@ -167,7 +167,8 @@ func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
 		w.put(node("worker-1", "a"))
 		failures := 0
 		w.bindError = func(string) error {
-			if failures++; failures < 2 {
+			failures++
+			if failures < 2 {
 				return errors.New("no")
 			}
 			return nil

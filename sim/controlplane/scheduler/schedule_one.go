@@ -177,7 +177,8 @@ func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.Pod
 	s.feasible = s.feasible[:0]
 	start := s.nextStartNodeIndex % max(len(nodes), 1)
 	for i := range nodes {
-		if i += start; i >= len(nodes) {
+		i += start
+		if i >= len(nodes) {
 			i -= len(nodes)
 		}
 		node := nodes[i]
@@ -221,7 +222,8 @@ func (s *Scheduler) selectHost(nodes []*fwk.NodeInfo, scores []int64) *fwk.NodeI
 		case scores[i] > scores[best]:
 			best, ties = i, 1
 		case scores[i] == scores[best]:
-			if ties++; s.random.IntN(ties) == 0 {
+			ties++
+			if s.random.IntN(ties) == 0 {
 				best = i
 			}
 		}

@@ -331,7 +331,8 @@ func TestBindingFailureGivesTheRoomBackAndRetries(t *testing.T) {
 	w.put(node("worker-1", "a"))
 	fails := 2
 	w.bindError = func(string) error {
-		if fails--; fails >= 0 {
+		fails--
+		if fails >= 0 {
 			return hardware.ErrRefused
 		}
 		return nil

@@ -90,10 +90,14 @@ func (r *rpc) members(header raft.ResponseHeader, members []raft.Member) *raft.M
 func (r *rpc) status(from *raft.StatusResponse) *statusResponse {
 	s := &statusResponse{StatusResponse: *from, DowngradeInfo: &empty{}}
 	if !r.member.Since(6) {
-		s.StorageVersion, s.DBSizeQuota, s.DowngradeInfo = "", 0, nil
+		s.StorageVersion = ""
+		s.DBSizeQuota = 0
+		s.DowngradeInfo = nil
 	}
 	if !r.member.Since(4) {
-		s.RaftAppliedIndex, s.Errors, s.DBSizeInUse = 0, nil, 0
+		s.RaftAppliedIndex = 0
+		s.Errors = nil
+		s.DBSizeInUse = 0
 	}
 	return s
 }

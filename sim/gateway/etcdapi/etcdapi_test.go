@@ -107,7 +107,9 @@ func (r *rig) receive(m *gateway.Message) {
 
 func (r *rig) request(m *gateway.Message) *answer {
 	a := &answer{call: len(r.answers) + 1}
-	r.answers, m.Does, m.Call = append(r.answers, a), gateway.Request, a.call
+	r.answers = append(r.answers, a)
+	m.Does = gateway.Request
+	m.Call = a.call
 	r.receive(m)
 	return a
 }

@@ -61,7 +61,8 @@ func (s *watchStream) serve(p *sim.Proc) error {
 
 // owe counts the answers that the client has yet to get, and notes what the client waits for.
 func (s *watchStream) owe(more int) {
-	switch s.owed += more; {
+	s.owed += more
+	switch {
 	case s.owed > 0:
 		s.Waits = gateway.ForAnswer
 	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.oneKey }):
@@ -96,7 +97,9 @@ func (s *watchStream) create(p *sim.Proc, r *watchCreate) error {
 			m.ID = s.add(w)
 			created.Resolve(true, nil)
 		case m.CompactRevision != 0:
-			m.Header.Revision, m.CancelReason, w.oneKey = 0, "", false
+			m.Header.Revision = 0
+			m.CancelReason = ""
+			w.oneKey = false
 			s.owe(0)
 		}
 		s.sendEvents(m, r.Fragment)
@@ -134,10 +137,13 @@ func (s *watchStream) add(w *watch) int64 {
 func (s *watchStream) sendEvents(m *watchResponse, inFragments bool) {
 	if inFragments && s.Heard() {
 		const rest = 64 // the header and the ID take less
-		all, first, size := m.Events, 0, rest
+		all := m.Events
+		first := 0
+		size := rest
 		for i := range all {
 			n := len(appendPart(nil, 11, marshal(&all[i])))
-			if size += n; size >= s.member.MaxMessageBytes() && i > first {
+			size += n
+			if size >= s.member.MaxMessageBytes() && i > first {
 				m.Events, m.Fragment = all[first:i], true
 				s.send(m)
 				first, size = i, rest+n

@@ -62,7 +62,8 @@ func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
 	case media == mediaJSON:
 		return body, nil, nil
 	case media == mediaYAML:
-		if text, twice = yaml.YAMLToJSONStrict(body); twice != nil {
+		text, twice = yaml.YAMLToJSONStrict(body)
+		if twice != nil {
 			text, err = yaml.YAMLToJSON(body)
 		}
 	case wire == nil:
@@ -194,7 +195,9 @@ func (x *exchange) readDeleteOptions() error {
 		return apierrors.NewBadRequest(wrong.Error())
 	}
 	r := x.request
-	r.GracePeriodSeconds, r.Preconditions, r.PropagationPolicy = o.GracePeriodSeconds, o.Preconditions, o.PropagationPolicy
+	r.GracePeriodSeconds = o.GracePeriodSeconds
+	r.Preconditions = o.Preconditions
+	r.PropagationPolicy = o.PropagationPolicy
 	r.DryRun = len(o.DryRun) > 0
 	//lint:ignore SA1019 old clients still send it
 	if orphan := o.OrphanDependents; orphan != nil && *orphan {

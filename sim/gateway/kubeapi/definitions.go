@@ -80,7 +80,8 @@ func readMessage(message string, data []byte, depth int) (map[string]any, error)
 			return nil, protowire.ParseError(size)
 		}
 		raw := data[protowire.SizeTag(number):size]
-		if data = data[size:]; wireType == protowire.BytesType {
+		data = data[size:]
+		if wireType == protowire.BytesType {
 			raw, _ = protowire.ConsumeBytes(raw)
 		}
 		_, rest, known := strings.Cut(fields, " "+strconv.Itoa(int(number))+":")

@@ -17,7 +17,9 @@ func (x *exchange) serveStream() error {
 	}
 	stream := &streams.Stream{Proc: x.p, Call: x.call, Pod: r.Name, Query: x.route.Query, Begin: x.begin,
 		Open: func(path string, on func(any), ended func(error)) *hardware.Exchange {
-			r.Verb, r.Path, r.Streams = api.Get, path, true
+			r.Verb = api.Get
+			r.Path = path
+			r.Streams = true
 			return x.transport.Stream(x.Address, r, on, ended)
 		}}
 	return stream.Serve(r.Subresource)

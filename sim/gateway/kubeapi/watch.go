@@ -55,7 +55,8 @@ func (w *watch) receive(message any) {
 		if media == mediaProtobuf {
 			media += ";stream=watch"
 		}
-		if w.call.Waits = w.waitsFor(); w.feed != nil {
+		w.call.Waits = w.waitsFor()
+		if w.feed != nil {
 			w.feed.Begin(w.end)
 		} else {
 			w.begin(m.Status, gateway.Header{"Content-Type": {media}})

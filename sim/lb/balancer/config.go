@@ -100,7 +100,8 @@ func (c *Config) line(words []string) (err error) {
 	case "bind":
 		err = c.bind(argument(1))
 	case "balance":
-		if c.LeastConn = argument(1) == "leastconn"; !c.LeastConn && argument(1) != "roundrobin" {
+		c.LeastConn = argument(1) == "leastconn"
+		if !c.LeastConn && argument(1) != "roundrobin" {
 			err = fmt.Errorf("ksim does not model 'balance %s', only roundrobin and leastconn", argument(1))
 		}
 	case "retries":

@@ -79,7 +79,9 @@ func (s *site) ask() *answer {
 func ask(k *sim.Kernel, t *hardware.Transport) *answer {
 	a, began := &answer{}, k.Now()
 	t.Start("lb-1:6443", &api.Request{Path: "/version"}, 0, func(resp any, err error) {
-		a.err, a.took, a.done = err, k.Now().Sub(began), true
+		a.err = err
+		a.took = k.Now().Sub(began)
+		a.done = true
 		if r, ok := resp.(*api.Response); ok {
 			a.from = r.Body
 		}

@@ -122,7 +122,8 @@ func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, e
 	config.Retries, config.Redispatch = len(config.Servers)-1, true
 	b := newBalancer(p, config, how)
 	for _, s := range b.servers {
-		if s.name = s.address; s.machine() != nil {
+		s.name = s.address
+		if s.machine() != nil {
 			s.name = s.machine().Name
 		}
 	}

@@ -210,7 +210,8 @@ func (b *balancer) pick(avoid *server) *server {
 		}
 		return nil
 	}
-	if b.next = slices.Index(b.servers, best); !b.sticky {
+	b.next = slices.Index(b.servers, best)
+	if !b.sticky {
 		b.next++
 	}
 	best.retry = b.process.Scope().Now().Add(best.skipFor)

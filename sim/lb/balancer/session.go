@@ -93,7 +93,8 @@ func (s *session) count(to *server) {
 	if s.to != nil {
 		s.to.sessions--
 	}
-	if s.to = to; to != nil {
+	s.to = to
+	if to != nil {
 		to.sessions++
 	}
 }

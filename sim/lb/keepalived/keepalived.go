@@ -97,7 +97,8 @@ func (i *instance) start() {
 		i.scripts = append(i.scripts, t)
 		t.run()
 	}
-	if _, i.fault = i.weigh(); !i.fault {
+	_, i.fault = i.weigh()
+	if !i.fault {
 		i.log("Entering BACKUP STATE (init)")
 		i.hearMaster(nil, i.patience())
 	}
@@ -168,14 +169,18 @@ func (i *instance) hear(from *hardware.Machine, datagram any) {
 	case a.priority >= own || i.config.NoPreempt:
 		i.hearMaster(from, i.patience())
 	default:
-		i.from, i.lower, i.lowerBy = from, i.process.Scope().Now(), a.cause
+		i.from = from
+		i.lower = i.process.Scope().Now()
+		i.lowerBy = a.cause
 		i.log("received lower priority (%d) advert from %s - discarding", a.priority, from.IP())
 	}
 }
 
 // hearMaster has a backup wait that long for the next advertisement.
 func (i *instance) hearMaster(from *hardware.Machine, patience time.Duration) {
-	i.from, i.heard, i.leaves = from, i.process.Scope().Now(), false
+	i.from = from
+	i.heard = i.process.Scope().Now()
+	i.leaves = false
 	i.wait(patience, i.takeOver)
 }
 

@@ -119,7 +119,10 @@ func (p *pair) until(at time.Duration) {
 
 // happen forgets what was before, does something, and waits.
 func (p *pair) happen(what func()) {
-	p.began, p.failed, p.owners, p.resets = p.k.Now(), nil, nil, nil
+	p.began = p.k.Now()
+	p.failed = nil
+	p.owners = nil
+	p.resets = nil
 	what()
 	p.until(p.k.Now().Duration() + 20*time.Second)
 }

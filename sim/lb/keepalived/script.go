@@ -101,17 +101,24 @@ func (t *tracked) Resume() { t.resting = false }
 
 // ended counts the result of a run. The first failure counts at once; otherwise it takes Fall or Rise runs in a row.
 func (t *tracked) ended(status int) {
-	i, good, first := t.instance, status == 0, !t.ran
+	i := t.instance
+	good := status == 0
+	first := !t.ran
 	if status != t.status && status != timedOut {
 		i.process.Log(said(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
 	}
 	t.ran, t.status = true, status
-	if t.streak++; !first && (good == t.good || i.process.Kernel().Broken("check script")) {
+	t.streak++
+	if !first && (good == t.good || i.process.Kernel().Broken("check script")) {
 		t.streak = 0
 		t.resting = t.resting || good && i.process.Machine().Datacenter().Rest(t)
 		return
 	}
-	if !first && t.streak < map[bool]int{true: t.Rise, false: t.Fall}[good] {
+	needed := t.Fall
+	if good {
+		needed = t.Rise
+	}
+	if !first && t.streak < needed {
 		return
 	}
 	t.good, t.streak = good, 0

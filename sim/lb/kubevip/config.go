@@ -53,7 +53,9 @@ func Defaults() *Config {
 	sim.Assert(err == nil, "kube-vip's client-go: %v", err)
 	c := &Config{Port: 6443, Election: controlplane.DefaultLeaderElection("plndr-cp-lock", release), forwarding: "local",
 		announceEvery: 3 * time.Second, checkEvery: 5 * time.Second}
-	c.Election.ReleaseOnCancel, c.Election.RequestTimeout, c.Election.NoEvents = true, requestTimeout, true
+	c.Election.ReleaseOnCancel = true
+	c.Election.RequestTimeout = requestTimeout
+	c.Election.NoEvents = true
 	return c
 }
 

@@ -103,7 +103,8 @@ func (b *Behaviour) set(key, value string) (err error) {
 			b.Serves = &images.Serves{}
 		}
 		var known bool
-		if known, err = b.Serves.Set(key, value); !known {
+		known, err = b.Serves.Set(key, value)
+		if !known {
 			return fmt.Errorf("unknown key %q, want one of %s", key, behaviourKeys)
 		}
 	}

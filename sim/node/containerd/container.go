@@ -164,7 +164,9 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error
 			return errors.New("rpc error: code = Unknown desc = failed to reserve container name: no space left on device")
 		}
 		c.StatusID = r.newID(statusPrefix)
-		c.ID, c.CreatedAt, c.pod = c.StatusID[len(statusPrefix):], r.machine.Clock().Now(), pod
+		c.ID = c.StatusID[len(statusPrefix):]
+		c.CreatedAt = r.machine.Clock().Now()
+		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
 		r.changed()
 		return nil
@@ -209,13 +211,21 @@ func (r *Runtime) lookPath(c *Container) error {
 
 // notStarted leaves a container as one that has ended (internal/cri/server/container_start.go, v2.1).
 func (r *Runtime) notStarted(c *Container, err error) {
-	c.State, c.StartedAt, c.FinishedAt, c.Finished = Exited, time.Unix(0, 0), r.machine.Clock().Now(), r.kernel.Now()
-	c.ExitCode, c.Reason, c.Message, c.Exit = 128, "StartError", err.Error(), r.kernel.Cause()
+	c.State = Exited
+	c.StartedAt = time.Unix(0, 0)
+	c.FinishedAt = r.machine.Clock().Now()
+	c.Finished = r.kernel.Now()
+	c.ExitCode = 128
+	c.Reason = "StartError"
+	c.Message = err.Error()
+	c.Exit = r.kernel.Cause()
 	r.notify(c.PodUID)
 }
 
 func (r *Runtime) start(c *Container) {
-	c.State, c.StartedAt, c.Started = Running, r.machine.Clock().Now(), r.kernel.Now()
+	c.State = Running
+	c.StartedAt = r.machine.Clock().Now()
+	c.Started = r.kernel.Now()
 	boot := r.machine.Scope()
 	if r.boot != boot {
 		r.boot = boot
@@ -255,7 +265,9 @@ func (r *Runtime) lostPower() {
 	for _, pod := range r.order {
 		for _, c := range pod.containers {
 			if c.State == Running {
-				c.lost, c.State, c.Finished = true, Exited, r.kernel.Now()
+				c.lost = true
+				c.State = Exited
+				c.Finished = r.kernel.Now()
 				c.closeSockets()
 				r.changed()
 			}
@@ -268,8 +280,10 @@ func (r *Runtime) program(c *Container) (name string, program Program) {
 	if !c.HostNetwork || r.options.Programs == nil {
 		return "", nil
 	}
-	if name = imageName(c.Image); r.options.Entrypoint != nil {
-		if program = r.options.Entrypoint(name, c); program != nil {
+	name = imageName(c.Image)
+	if r.options.Entrypoint != nil {
+		program = r.options.Entrypoint(name, c)
+		if program != nil {
 			return name, program
 		}
 	}
@@ -319,7 +333,10 @@ func (r *Runtime) ended(c *Container, code int, reason string) {
 	if c.State != Running {
 		return
 	}
-	c.State, c.FinishedAt, c.Finished, c.ExitCode = Exited, r.machine.Clock().Now(), r.kernel.Now(), code
+	c.State = Exited
+	c.FinishedAt = r.machine.Clock().Now()
+	c.Finished = r.kernel.Now()
+	c.ExitCode = code
 	c.Reason, c.Message = "Completed", c.lastWords()
 	if code != 0 {
 		c.Reason = "Error"

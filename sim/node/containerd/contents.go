@@ -321,7 +321,9 @@ func (c *Container) foreign(call *program.Call) int {
 
 // serve makes a command of the container's script its server, which runs until it is stopped.
 func (c *Container) serve(call *program.Call) int {
-	c.serving, c.offered, c.last = true, c.offerOf(call.Args), lastAnswer{}
+	c.serving = true
+	c.offered = c.offerOf(call.Args)
+	c.last = lastAnswer{}
 	c.runtime.notify(c.PodUID)
 	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.Forever) // until it is ended
 	return 0

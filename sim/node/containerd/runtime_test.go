@@ -46,7 +46,11 @@ func (b *bench) start(config Config) *Container {
 	b.call(func(p *sim.Proc) {
 		s, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "u", Namespace: "default", Name: "p"})
 		require.NoError(b.t, err)
-		config.PodUID, config.SandboxID, config.Name, config.Pod, config.Namespace = "u", s.ID, "c", "p", "default"
+		config.PodUID = "u"
+		config.SandboxID = s.ID
+		config.Name = "c"
+		config.Pod = "p"
+		config.Namespace = "default"
 		started, err = b.runtime.CreateContainer(p, config)
 		require.NoError(b.t, err)
 		require.NoError(b.t, b.runtime.StartContainer(p, started))

@@ -19,7 +19,8 @@ func (b *bench) ask(port string) error {
 	client := b.machine.Start("client", func(p *hardware.Process) {
 		t := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: 2 * time.Second})
 		t.Start(status.Sandboxes[0].IP+":"+port, "hello", 2*time.Second, func(resp any, err error) {
-			if outcome = err; err == nil {
+			outcome = err
+			if err == nil {
 				code, _ := resp.(hardware.HTTPAnswer).HTTPStatus()
 				assert.Equal(b.t, 200, code)
 			}

@@ -134,7 +134,8 @@ func (c *Container) demanded() Load {
 
 // stressBytes reads a size of stress, whose units are powers of 1024: 150M.
 func stressBytes(text string) int64 {
-	if text = strings.TrimRight(strings.ToUpper(text), "IB"); strings.ContainsAny(text, "KMG") {
+	text = strings.TrimRight(strings.ToUpper(text), "IB")
+	if strings.ContainsAny(text, "KMG") {
 		text += "i"
 	}
 	amount, _ := resource.ParseQuantity(text) // 0 if it is none
@@ -177,7 +178,9 @@ func (c *Container) worksOn(call *hardware.Call) bool {
 		}
 		end := time.Duration(m.period+1) * quotaPeriod
 		run := min(left, quota-m.inPeriod, end-at)
-		at, left, m.inPeriod = at+run, left-run, m.inPeriod+run
+		at = at + run
+		left = left - run
+		m.inPeriod = m.inPeriod + run
 		if left > 0 {
 			at = end
 		}
@@ -260,7 +263,9 @@ func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
 	for _, c := range r.All() {
 		if c.State == Running {
 			one := c.reading(cores)
-			used, memory, c.meter.counted = used+one.CPU-c.meter.counted, memory+one.Memory, one.CPU
+			used = used + one.CPU - c.meter.counted
+			memory = memory + one.Memory
+			c.meter.counted = one.CPU
 			next.Containers = append(next.Containers, one)
 		}
 	}

@@ -133,7 +133,9 @@ func inlineScript(argv []string) (script string, found bool) {
 func (c *Container) Environment() *program.Environment {
 	c.unpack()
 	env := program.NewEnvironment(c.runtime.tools().Host, c.runtime.machine)
-	env.HostPath, env.Dir, env.BusyBox = c.hostPath, path.Join("/", c.Dir), c.image.BusyBox()
+	env.HostPath = c.hostPath
+	env.Dir = path.Join("/", c.Dir)
+	env.BusyBox = c.image.BusyBox()
 	env.Address, env.User = c.address(), c.User
 	clear(env.Vars)
 	if c.Variables != nil {
@@ -260,7 +262,9 @@ func (c *Container) chroot(call *program.Call) int {
 		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
 	env, argv := program.NewEnvironment(tools.Host, c.runtime.machine), slices.Clone(call.Args[2:])
-	env.Dir, env.Depth, env.Budget = "/", call.Env.Depth, call.Env.Budget
+	env.Dir = "/"
+	env.Depth = call.Env.Depth
+	env.Budget = call.Env.Budget
 	if len(argv) == 0 {
 		argv = []string{"sh"}
 	}

@@ -29,7 +29,9 @@ func (c *statusMaker) deadline(s *corev1.PodStatus) bool {
 		if c.kl.options.Release.Minor <= 12 {
 			*s = corev1.PodStatus{}
 		}
-		s.Phase, s.Reason, s.Message = corev1.PodFailed, "DeadlineExceeded", message
+		s.Phase = corev1.PodFailed
+		s.Reason = "DeadlineExceeded"
+		s.Message = message
 		return true
 	}
 	return false

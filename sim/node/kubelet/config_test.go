@@ -96,7 +96,8 @@ func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
 		p := configured(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
 		c, err := configOf(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		require.NoError(t, err)
-		if err = c.checkEndpoints(); want == "" {
+		err = c.checkEndpoints()
+		if want == "" {
 			assert.NoError(t, err, endpoint)
 			continue
 		}

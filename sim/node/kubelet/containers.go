@@ -214,7 +214,9 @@ func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *start) (code string, e
 
 // configOf says what container to create (generateContainerConfig).
 func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviour) containerd.Config {
-	pod, spec, sandbox := o.pod, o.spec, o.sandbox
+	pod := o.pod
+	spec := o.spec
+	sandbox := o.sandbox
 	worker := kl.workers.get(pod.UID) // a container keeps its worker, not a version of its pod that is soon out of date
 	variables := worker.environ(o)
 	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
@@ -278,7 +280,8 @@ func (kl *Kubelet) dropOldRuns(p *sim.Proc, uid types.UID, name string) {
 		if c.Name != name || c.State != containerd.Exited {
 			continue
 		}
-		if dead++; dead > 1 {
+		dead++
+		if dead > 1 {
 			_ = kl.runtime.RemoveContainer(p, c) // the next start tries again
 		}
 	}

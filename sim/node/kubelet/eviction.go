@@ -125,7 +125,9 @@ func (kl *Kubelet) disrupted(reason, message, why string) func(*corev1.PodStatus
 		if !kl.options.Release.KilledPodsKeepStatus {
 			*status = corev1.PodStatus{}
 		}
-		status.Phase, status.Reason, status.Message = corev1.PodFailed, reason, message
+		status.Phase = corev1.PodFailed
+		status.Reason = reason
+		status.Message = message
 		if !kl.options.Release.DisruptionTargetPodState {
 			return
 		}

@@ -49,7 +49,8 @@ func (w *podWorker) environ(o *start) func() map[string]string {
 	collect := func(pod *corev1.Pod) {
 		if pod.Status.PodIP == "" { // the status comes after the start
 			known := *pod
-			if known.Status.PodIP = sandbox.IP; sandbox.HostNetwork {
+			known.Status.PodIP = sandbox.IP
+			if sandbox.HostNetwork {
 				known.Status.PodIP = w.kl.hostIP()
 			}
 			pod = &known
@@ -90,7 +91,9 @@ func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string
 		}
 	}
 	for _, env := range spec.Env {
-		from, value, set := env.ValueFrom, "", true
+		from := env.ValueFrom
+		value := ""
+		set := true
 		switch {
 		case from == nil:
 			value = expanded(env.Value, func() map[string]string { return all })
@@ -119,7 +122,8 @@ func serviceVariables(into map[string]string, service *corev1.Service) {
 		return
 	}
 	variable := func(name string) string {
-		if name = strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name)); name[0] <= '9' {
+		name = strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))
+		if name[0] <= '9' {
 			name = "_" + name
 		}
 		return name
@@ -137,7 +141,10 @@ func serviceVariables(into map[string]string, service *corev1.Service) {
 			into[prefix+"_SERVICE_PORT_"+variable(port.Name)] = number
 		}
 		link := fmt.Sprintf("%s_PORT_%s_%s", prefix, number, strings.ToUpper(protocol))
-		into[link], into[link+"_PROTO"], into[link+"_PORT"], into[link+"_ADDR"] = url, protocol, number, ip
+		into[link] = url
+		into[link+"_PROTO"] = protocol
+		into[link+"_PORT"] = number
+		into[link+"_ADDR"] = ip
 	}
 }
 
@@ -255,7 +262,8 @@ func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
 		servers, search = append(servers, own.Nameservers...), append(search, own.Searches...)
 		for _, o := range own.Options {
 			options = slices.DeleteFunc(options, func(was string) bool { return strings.HasPrefix(was, o.Name+":") })
-			if options = append(options, o.Name); o.Value != nil {
+			options = append(options, o.Name)
+			if o.Value != nil {
 				options[len(options)-1] += ":" + *o.Value
 			}
 		}

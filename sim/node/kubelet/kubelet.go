@@ -109,7 +109,9 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.node.init(kl)
 	kl.lease.init(kl)
 	kl.static.init(kl)
-	kl.resyncs.kl, kl.resyncs.random, kl.eviction.kl = kl, kl.random, kl
+	kl.resyncs.kl = kl
+	kl.resyncs.random = kl.random
+	kl.eviction.kl = kl
 	kl.scope.OnKill(func() { kl.rand() }) // the next kubelet goes on with the stream
 	p.OnTerm(func() { p.Exit(0, "terminated") })
 	p.Publish(kl)

@@ -66,7 +66,9 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 	ready := corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady",
 		Message: "kubelet is posting ready status"}
 	if problem != "" {
-		ready.Status, ready.Reason, ready.Message = corev1.ConditionFalse, "KubeletNotReady", problem
+		ready.Status = corev1.ConditionFalse
+		ready.Reason = "KubeletNotReady"
+		ready.Message = problem
 	}
 	was, since := conditionOfStatus(status, corev1.NodeReady), now
 	for i := range status.Conditions {
@@ -82,7 +84,11 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 	}
 	if now := current.Spec.Unschedulable; now != n.cordoned { // recordNodeSchedulableEvent
 		n.cordoned = now
-		n.recordStatus(map[bool]string{true: "NodeNotSchedulable", false: "NodeSchedulable"}[now])
+		reason := "NodeSchedulable"
+		if now {
+			reason = "NodeNotSchedulable"
+		}
+		n.recordStatus(reason)
 	}
 	return status, changed
 }

@@ -400,7 +400,9 @@ func patched(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 
 func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
 	first := !n.reported
-	n.reported, n.lastReport, n.delay = true, n.kl.kernel.Now(), 0
+	n.reported = true
+	n.lastReport = n.kl.kernel.Now()
+	n.delay = 0
 	if changed || first {
 		// -50 % to +50 % of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
 		n.delay = n.random.Between(-n.kl.config.statusReport/2, n.kl.config.statusReport/2)

@@ -68,7 +68,8 @@ func (kl *Kubelet) relistPod(w *podWorker) {
 	kl.lookedAt(w)
 	r := &kl.relists // the next poll would find nothing
 	if i := slices.Index(r.pending, w.uid); i >= 0 && r.timer.Pending() {
-		if r.pending = slices.Delete(r.pending, i, i+1); len(r.pending) == 0 {
+		r.pending = slices.Delete(r.pending, i, i+1)
+		if len(r.pending) == 0 {
 			r.timer.Stop()
 		}
 	}

@@ -210,7 +210,9 @@ func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
 	s.RestartCount, s.LastTerminationState = old.RestartCount, old.LastTerminationState
 	switch {
 	case old.State.Terminated != nil:
-		s.State, s.ContainerID, s.ImageID = old.State, old.ContainerID, old.ImageID
+		s.State = old.State
+		s.ContainerID = old.ContainerID
+		s.ImageID = old.ImageID
 	case old.State.Running != nil && old.LastTerminationState.Terminated == nil:
 		// It ran and is gone: it counts as one that has ended, and the pod does not go back to Pending.
 		s.LastTerminationState = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
@@ -370,7 +372,9 @@ func (c *statusMaker) conditions(list []corev1.PodCondition, s *corev1.PodStatus
 	initialized, code, message := c.initialized(s)
 	list = append(list, condition(corev1.PodInitialized, generation, initialized, code, message))
 	ready, code, message := c.containersReady(s)
-	podReady, podCode, podMessage := ready, code, message
+	podReady := ready
+	podCode := code
+	podMessage := message
 	if ready {
 		podReady, podCode, podMessage = c.readinessGates()
 	}

@@ -38,7 +38,8 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	if err := kl.waitForMount(p, w, pod); err != nil || w.terminating {
 		return false, false, err
 	}
-	if w.follows = followsFiles(pod, status); w.follows {
+	w.follows = followsFiles(pod, status)
+	if w.follows {
 		kl.refreshFiles(pod)
 	}
 	if !kl.options.Release.ProbesBeginWithPod {

@@ -339,7 +339,9 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	default:
 		var terminal, relist bool
 		terminal, relist, err = kl.syncPod(p, w, o, status)
-		w.synced, w.lastSync, w.fresh = true, p.Now(), false
+		w.synced = true
+		w.lastSync = p.Now()
+		w.fresh = false
 		if terminal {
 			w.terminating, phaseTransition = true, true
 			w.grace = w.effectiveGrace(&updateOptions{pod: o.pod})
@@ -349,7 +351,9 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 		}
 		return err, phaseTransition
 	}
-	w.synced, w.lastSync, w.fresh = true, p.Now(), false
+	w.synced = true
+	w.lastSync = p.Now()
+	w.fresh = false
 	return err, phaseTransition
 }
 
@@ -383,7 +387,8 @@ func (kl *Kubelet) retryAfter(err error) time.Duration {
 // wanted returns the pod as its source has it, nil when none has.
 func (w *podWorker) wanted() *corev1.Pod {
 	if w.known == nil || w.known.pod == nil {
-		if w.known = w.kl.known.byUID[w.uid]; w.known == nil {
+		w.known = w.kl.known.byUID[w.uid]
+		if w.known == nil {
 			return nil
 		}
 	}
@@ -458,7 +463,9 @@ func (ws *podWorkers) allowStaticStart(w *podWorker) bool {
 
 // cleanupUnstarted ends a worker whose pod was terminated before it could start (cleanupUnstartedPod).
 func (w *podWorker) cleanupUnstarted() {
-	w.terminating, w.terminated, w.finished = true, true, true
+	w.terminating = true
+	w.terminated = true
+	w.finished = true
 	w.kl.workers.release(w)
 	w.kl.housekeepingSoon()
 }

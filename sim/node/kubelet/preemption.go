@@ -70,8 +70,9 @@ func (kl *Kubelet) preempted(pod *corev1.Pod, lacks []shortage) (victims []*podW
 		}
 		return nil, missing + "]"
 	}
-	cheap, middle, dear := classes[corev1.PodQOSBestEffort], classes[corev1.PodQOSBurstable],
-		classes[corev1.PodQOSGuaranteed]
+	cheap := classes[corev1.PodQOSBestEffort]
+	middle := classes[corev1.PodQOSBurstable]
+	dear := classes[corev1.PodQOSGuaranteed]
 	dear = closest(dear, subtract(subtract(needs, cheap), middle))
 	middle = closest(middle, subtract(subtract(needs, cheap), dear))
 	cheap = closest(cheap, subtract(subtract(needs, middle), dear))

@@ -116,7 +116,11 @@ func (b *bench) podOf(p *probed) *corev1.Pod {
 			if p.asked != nil {
 				p.healthy = p.asked()
 			}
-			c.Reply(&api.Response{Status: map[bool]int{true: 200, false: 500}[p.healthy]})
+			code := 500
+			if p.healthy {
+				code = 200
+			}
+			c.Reply(&api.Response{Status: code})
 		})
 		require.NoError(b.t, err)
 	}
@@ -165,7 +169,11 @@ func TestThresholdsOfProbesCountAnswersInARow(t *testing.T) {
 	p.asked = func() bool {
 		n := ready.Len()
 		statuses := b.pod("program").Status.ContainerStatuses
-		ready.WriteByte(map[bool]byte{true: '+', false: '-'}[len(statuses) == 1 && statuses[0].Ready])
+		var mark byte = '-'
+		if len(statuses) == 1 && statuses[0].Ready {
+			mark = '+'
+		}
+		ready.WriteByte(mark)
 		return answers[min(n, len(answers)-1)] == '+'
 	}
 	pod := b.podOf(p)

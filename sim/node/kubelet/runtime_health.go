@@ -32,7 +32,11 @@ type runtimeHealth struct {
 	loopFrom sim.Time // when the sync loop went on, or will
 }
 
-func (h *runtimeHealth) start(kl *Kubelet) { h.kl, h.synced, h.relisted = kl, kl.loop, kl.loop }
+func (h *runtimeHealth) start(kl *Kubelet) {
+	h.kl = kl
+	h.synced = kl.loop
+	h.relisted = kl.loop
+}
 
 // look catches up on the questions since the last look.
 func (h *runtimeHealth) look() {

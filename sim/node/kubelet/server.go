@@ -167,7 +167,8 @@ func logText(run *containerd.Container, options url.Values, now time.Time) strin
 		if options.Get("timestamps") == "true" {
 			b.WriteString(line.At.UTC().Format(time.RFC3339Nano) + " ")
 		}
-		if b.WriteString(line.Text); !line.Partial {
+		b.WriteString(line.Text)
+		if !line.Partial {
 			b.WriteByte('\n')
 		}
 	}

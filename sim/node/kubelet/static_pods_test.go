@@ -148,7 +148,9 @@ func TestNewMirrorPodIsToldTheStatus(t *testing.T) {
 	b.run(15 * time.Second)
 	zero, old := int64(0), b.pod(staticPod)
 	again := old.DeepCopy()
-	again.UID, again.ResourceVersion, again.Status = "", "", corev1.PodStatus{Phase: corev1.PodPending}
+	again.UID = ""
+	again.ResourceVersion = ""
+	again.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	b.server.delete(old, &zero, nil)
 	b.put(again)
 	b.run(12 * time.Second)

@@ -93,7 +93,9 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 		s = &podStatus{uid: pod.UID}
 		m.byUID[pod.UID] = s
 	}
-	s.pod, s.status, s.cause = m.newest(pod), kept(status), m.kl.kernel.Cause()
+	s.pod = m.newest(pod)
+	s.status = kept(status)
+	s.cause = m.kl.kernel.Cause()
 	s.version++
 	s.finished = s.finished || finished
 	m.queue(s)
@@ -187,7 +189,9 @@ func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev
 		case corev1.ContainersReady:
 			setCondition(c, ready, code, message)
 		case corev1.PodReady:
-			podReady, podCode, podMessage := ready, code, message
+			podReady := ready
+			podCode := code
+			podMessage := message
 			if ready {
 				podReady, podCode, podMessage = maker.readinessGates()
 			}
@@ -198,7 +202,9 @@ func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev
 }
 
 func setCondition(c *corev1.PodCondition, status bool, code, message string) {
-	c.Status, c.Reason, c.Message = corev1.ConditionFalse, code, message
+	c.Status = corev1.ConditionFalse
+	c.Reason = code
+	c.Message = message
 	if status {
 		c.Status = corev1.ConditionTrue
 	}
@@ -370,7 +376,9 @@ func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodSta
 	merged.ResourceClaimStatuses = current.Status.ResourceClaimStatuses
 	merged.NominatedNodeName = current.Status.NominatedNodeName
 	if runs {
-		merged.Phase, merged.Reason, merged.Message = current.Status.Phase, current.Status.Reason, current.Status.Message
+		merged.Phase = current.Status.Phase
+		merged.Reason = current.Status.Reason
+		merged.Message = current.Status.Message
 	}
 	if terminalPhase(merged.Phase) {
 		m.unready(merged)
@@ -400,7 +408,9 @@ func (m *statusManager) unready(status *corev1.PodStatus) {
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
 		if (c.Type == corev1.PodReady || c.Type == corev1.ContainersReady) && c.Status == corev1.ConditionTrue {
-			c.Status, c.Reason, c.LastTransitionTime = corev1.ConditionFalse, code, m.kl.now()
+			c.Status = corev1.ConditionFalse
+			c.Reason = code
+			c.LastTransitionTime = m.kl.now()
 		}
 	}
 }

@@ -68,8 +68,12 @@ func (w *posting) wake() {
 
 // Run is the thread's turn: an answer has come, or there is something to post.
 func (w *posting) Run() {
-	asked, answer, err := w.asked, w.answer, w.err
-	w.asked, w.answer, w.err = "", nil, nil
+	asked := w.asked
+	answer := w.answer
+	err := w.err
+	w.asked = ""
+	w.answer = nil
+	w.err = nil
 	switch asked {
 	case api.Get:
 		w.afterGet(answer, err)
@@ -94,7 +98,9 @@ func (w *posting) next() {
 			return // ended goes on
 		}
 	}
-	m.batch, m.full, w.running = 0, false, false
+	m.batch = 0
+	m.full = false
+	w.running = false
 }
 
 // begin begins to write one status, if it is not written (syncPod); false: there is nothing to wait for. A status that
@@ -118,7 +124,9 @@ func (w *posting) begin(s *podStatus) bool {
 			return false
 		}
 	}
-	w.status, w.sent, w.tries = s, *s, 0
+	w.status = s
+	w.sent = *s
+	w.tries = 0
 	w.get()
 	return true
 }
@@ -136,7 +144,9 @@ func (w *posting) ended(done bool) {
 	if !done {
 		w.again(w.status)
 	}
-	w.status, w.sent, w.gone = nil, podStatus{}, nil
+	w.status = nil
+	w.sent = podStatus{}
+	w.gone = nil
 	w.next()
 }
 
@@ -158,7 +168,9 @@ func (w *posting) afterGet(answer *api.Response, err error) {
 		w.ended(api.IsNotFound(err))
 		return
 	}
-	m, s, current := w.m, &w.sent, answer.Object.(*corev1.Pod)
+	m := w.m
+	s := &w.sent
+	current := answer.Object.(*corev1.Pod)
 	if m.resolved(current) != s.uid {
 		delete(m.byUID, s.uid) // deleted and made again
 		w.ended(true)
@@ -190,7 +202,8 @@ func (w *posting) afterWrite(answer *api.Response, err error) {
 	case err == nil:
 		w.posted(answer.Object.(*corev1.Pod))
 	case api.IsConflict(err):
-		if w.tries++; w.tries < nodeStatusUpdateRetry {
+		w.tries++
+		if w.tries < nodeStatusUpdateRetry {
 			w.get()
 			return
 		}
@@ -203,7 +216,10 @@ func (w *posting) afterWrite(answer *api.Response, err error) {
 // posted deletes the pod when it has ended.
 func (w *posting) posted(current *corev1.Pod) {
 	s := w.status
-	s.posted, s.postedTo, s.revision, s.reconcile = w.sent.version, current.UID, current.ResourceVersion, false
+	s.posted = w.sent.version
+	s.postedTo = current.UID
+	s.revision = current.ResourceVersion
+	s.reconcile = false
 	if !w.m.canBeDeleted(current, &w.sent) {
 		w.ended(true)
 		return

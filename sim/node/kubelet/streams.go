@@ -114,7 +114,8 @@ func (s *stream) open(kl *Kubelet, first Opened, work func(*sim.Proc)) {
 
 // send sends a message after the output so far.
 func (s *stream) send(message any) {
-	if s.flush(); s.scope.Alive() {
+	s.flush()
+	if s.scope.Alive() {
 		s.call.Send(message)
 	}
 }
@@ -190,7 +191,8 @@ func (s *stream) log(p *sim.Proc, run *containerd.Container, now time.Time) {
 		if first && !s.is("attached") {
 			s.idle()
 		}
-		if s.options.Del("tailLines"); limited {
+		s.options.Del("tailLines")
+		if limited {
 			s.options.Set("limitBytes", strconv.Itoa(left))
 		}
 		s.options.Set("seen", strconv.Itoa(seen))
@@ -204,7 +206,8 @@ func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
 		s.listen(input, run.StdinOnce)
 		input.OnWait = func() { s.scope.After(0, "idle", s.idle) } // after the log has been sent
 		s.scope.OnKill(func() {
-			if input.OnWait = nil; run.StdinOnce {
+			input.OnWait = nil
+			if run.StdinOnce {
 				input.End()
 			}
 		})
@@ -227,11 +230,13 @@ func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 		return
 	}
 	streams := program.Streams{Stdin: &program.Pipe{}, Stdout: output{s, false}, Stderr: output{s, true}}
-	if s.tty = s.is("tty"); s.tty {
+	s.tty = s.is("tty")
+	if s.tty {
 		terminal := screen{output{stream: s}}
 		streams = program.Streams{Stdin: program.NewTTY(terminal), Stdout: terminal, Stderr: terminal}
 	}
-	if s.listen(streams.Stdin, true); !s.is("stdin") {
+	s.listen(streams.Stdin, true)
+	if !s.is("stdin") {
 		streams.Stdin.End()
 	}
 	process, done := run.Spawn(command, streams), sim.NewFuture[int]()

@@ -36,7 +36,12 @@ type client struct {
 // NewTable makes the empty table of a machine that is cleared at every boot, and has the machine follow it.
 func NewTable(m *hardware.Machine) *Table {
 	t := &Table{machine: m, kernel: m.Datacenter().Kernel()}
-	m.OnBoot(func() { t.rules, t.ports, t.next, t.clients = nil, nil, nil, nil })
+	m.OnBoot(func() {
+		t.rules = nil
+		t.ports = nil
+		t.next = nil
+		t.clients = nil
+	})
 	m.Translate(t.Translate)
 	m.TranslateUDP(t.translateUDP)
 	m.TranslateArriving(t.arriving)
@@ -52,7 +57,9 @@ func (t *Table) write(rules map[string]Rule, at sim.Time) {
 // look makes what has been written meanwhile the rules.
 func (t *Table) look() {
 	if t.next != nil && t.kernel.Now() >= t.nextAt {
-		t.rules, t.since, t.next = t.next, t.nextAt, nil
+		t.rules = t.next
+		t.since = t.nextAt
+		t.next = nil
 		t.ports = nil
 		for address, rule := range t.rules { // any order: a port has one Service
 			if rule.NodePort != 0 {
@@ -95,7 +102,8 @@ func (t *Table) Translate(host string, port int) (to string, verdict hardware.Ve
 	t.kernel.Because(t.kernel.Trace().WriteOf(rule.Revision))
 	endpoints := rule.Endpoints
 	if len(endpoints) > 0 && rule.Local != nil {
-		if endpoints = onNode(rule.Local, t.machine.Name); len(endpoints) == 0 {
+		endpoints = onNode(rule.Local, t.machine.Name)
+		if len(endpoints) == 0 {
 			return "", hardware.Dropped
 		}
 	}
@@ -127,7 +135,8 @@ func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
 		return "", hardware.Rejected
 	}
 	if rule.Outside != nil {
-		if endpoints = onNode(rule.Outside, t.machine.Name); len(endpoints) == 0 {
+		endpoints = onNode(rule.Outside, t.machine.Name)
+		if len(endpoints) == 0 {
 			return "", hardware.Dropped
 		}
 	}

@@ -409,7 +409,8 @@ func (s *Manager) shutdown(done func()) {
 	}
 	for _, p := range running {
 		p.Wait(scope, func(hardware.ExitStatus) {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				finish()
 			}
 		})

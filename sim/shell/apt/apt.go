@@ -41,7 +41,10 @@ const (
 
 func get(c *call) int {
 	var words []string
-	yes, changeHeld, downgrades, reinstall := false, false, false, false
+	yes := false
+	changeHeld := false
+	downgrades := false
+	reinstall := false
 	for _, arg := range c.Args[1:] {
 		switch {
 		case arg == "-y" || arg == "--yes" || arg == "--assume-yes":
@@ -337,7 +340,11 @@ func dpkg(c *call) int {
 	installed := packages.Installed(c.Env.Machine)
 	for _, p := range installed {
 		if len(c.Args) == 2 || slices.Contains(c.Args[2:], p.Name) {
-			c.Printf("%ci  %-14s %-12s %-12s %s\n", map[bool]rune{false: 'i', true: 'h'}[p.Held], p.Name, p.Version, "amd64",
+			desired := 'i'
+			if p.Held {
+				desired = 'h'
+			}
+			c.Printf("%ci  %-14s %-12s %-12s %s\n", desired, p.Name, p.Version, "amd64",
 				"of Kubernetes")
 		}
 	}

@@ -128,7 +128,9 @@ func madison(c *call, name string) {
 // gpg does what the installation guide of Kubernetes needs: it saves a repository's key. The key stays text here.
 func gpg(c *call) int {
 	f := pflag.NewFlagSet("gpg", pflag.ContinueOnError)
-	dearmor, yes, to := f.Bool("dearmor", false, ""), f.Bool("yes", false, ""), f.StringP("output", "o", "", "")
+	dearmor := f.Bool("dearmor", false, "")
+	yes := f.Bool("yes", false, "")
+	to := f.StringP("output", "o", "", "")
 	f.Bool("batch", false, "")
 	if err := f.Parse(c.Args[1:]); err != nil || !*dearmor {
 		return c.Failf(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")

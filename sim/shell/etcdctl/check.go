@@ -112,7 +112,8 @@ func (r *perfRun) measure() {
 	for _, client := range r.clients {
 		r.process.Go("check perf", func(p *sim.Proc) {
 			r.write(p, client)
-			if r.busy--; r.busy == 0 {
+			r.busy--
+			if r.busy == 0 {
 				done.Resolve(true, nil)
 			}
 		})
@@ -145,7 +146,8 @@ func (r *perfRun) write(p *sim.Proc, client *raft.Client) {
 		began := p.Now()
 		if _, err := client.Put(p, &raft.PutRequest{Key: key, Value: make([]byte, 1024)}, forever); err != nil {
 			text := err.Error()
-			if r.failed[text]++; r.failed[text] == 1 {
+			r.failed[text]++
+			if r.failed[text] == 1 {
 				r.errors = append(r.errors, text)
 			}
 			continue
@@ -194,7 +196,8 @@ func (r *perfRun) report() error {
 		r.Printf("FAIL: ERROR(%s) -> %d\n", text, r.failed[text])
 	}
 	say := func(good bool, pass, fail string, value any) {
-		if ok = ok && good; good {
+		ok = ok && good
+		if good {
 			r.Printf(pass, value)
 		} else {
 			r.Printf(fail, value)

@@ -350,7 +350,9 @@ func (list *statuses) json() any {
 		a := answer{headerOf(s.Header), s.Version, s.DBSize, s.Leader, s.RaftIndex, s.RaftTerm, s.RaftAppliedIndex,
 			s.Errors, s.DBSizeInUse, s.IsLearner, "", 0, nil}
 		if list.minor >= 6 {
-			a.StorageVersion, a.DBSizeQuota, a.Downgrade = s.StorageVersion, s.DBSizeQuota, &struct{}{}
+			a.StorageVersion = s.StorageVersion
+			a.DBSizeQuota = s.DBSizeQuota
+			a.Downgrade = &struct{}{}
 		}
 		all = append(all, entry{s.endpoint, a})
 	}

@@ -66,7 +66,9 @@ type getFlags struct {
 
 func getOperation() (operation, *getFlags) {
 	cmd := &command{Use: "get [options] <key> [range_end]", Short: "Gets the key or a range of keys"}
-	g, r, f := &getFlags{}, &raft.RangeRequest{}, cmd.Flags()
+	g := &getFlags{}
+	r := &raft.RangeRequest{}
+	f := cmd.Flags()
 	f.StringVar(&g.consistency, "consistency", "l", "Linearizable(l) or Serializable(s)")
 	f.StringVar(&g.order, "order", "", "Order of results; ASCEND or DESCEND (ASCEND by default)")
 	f.StringVar(&g.sortBy, "sort-by", "", "Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION")

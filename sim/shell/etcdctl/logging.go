@@ -28,7 +28,11 @@ func (c *ctl) log(level, logger, caller, message string, fields ...any) {
 	for i, value := range pairs {
 		b.Reset()
 		_ = encoder.Encode(value) // cannot fail: strings and numbers
-		line += strings.TrimSuffix(b.String(), "\n") + map[bool]string{true: ":", false: ","}[i%2 == 0]
+		separator := ","
+		if i%2 == 0 {
+			separator = ":"
+		}
+		line += strings.TrimSuffix(b.String(), "\n") + separator
 	}
 	c.Failf(0, "%s}", strings.TrimSuffix(line, ","))
 }

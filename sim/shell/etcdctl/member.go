@@ -226,7 +226,11 @@ func (r *members) hexJSON() json.RawMessage {
 	text := fmt.Sprintf(`{"header":{"cluster_id":"%x","member_id":"%x","raft_term":%d}`, r.Header.ClusterID,
 		r.Header.MemberID, r.Header.RaftTerm)
 	for i, m := range r.Members {
-		text += map[bool]string{true: `,"members":[`, false: ","}[i == 0] + fmt.Sprintf(
+		separator := ","
+		if i == 0 {
+			separator = `,"members":[`
+		}
+		text += separator + fmt.Sprintf(
 			`{"ID":"%x","name":"%s","peerURLs":%s,"clientURLs":%s}`, m.ID, m.Name, quoted(m.PeerURLs), quoted(m.ClientURLs))
 	}
 	if len(r.Members) > 0 {

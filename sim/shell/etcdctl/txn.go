@@ -73,7 +73,8 @@ func (c *ctl) readTxn(interactive bool) (*raft.TxnRequest, error) {
 			if !strings.HasSuffix(line, "\n") {
 				return io.EOF
 			}
-			if line = strings.TrimSpace(line); line == "" {
+			line = strings.TrimSpace(line)
+			if line == "" {
 				return nil
 			}
 			if err := each(line); err != nil {
@@ -198,7 +199,11 @@ func (r *transacted) part(i int) result {
 }
 
 func (r *transacted) simple(c *ctl) {
-	c.Printf("%s\n", map[bool]string{true: "SUCCESS", false: "FAILURE"}[r.Succeeded])
+	outcome := "FAILURE"
+	if r.Succeeded {
+		outcome = "SUCCESS"
+	}
+	c.Printf("%s\n", outcome)
 	for i := range r.Responses {
 		c.Printf("\n")
 		r.part(i).simple(c)

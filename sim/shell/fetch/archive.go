@@ -107,7 +107,10 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 		return c.Failf(trouble, "tar: Cowardly refusing to create an empty archive\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
-	made, status, stripped, disk := &archive{}, 0, false, c.Env.Machine.Disk()
+	made := &archive{}
+	status := 0
+	stripped := false
+	disk := c.Env.Machine.Disk()
 	for _, name := range names {
 		full := c.Env.Path(name)
 		if !path.IsAbs(name) {

@@ -53,7 +53,9 @@ func decodeArchive(data []byte) (*archive, error) {
 	if z, err := gzip.NewReader(bytes.NewReader(data)); err == nil {
 		from = z
 	}
-	a, r, size := &archive{}, ustar.NewReader(from), int64(0)
+	a := &archive{}
+	r := ustar.NewReader(from)
+	size := int64(0)
 	for {
 		header, err := r.Next()
 		if err == io.EOF && len(data) > 0 {
@@ -62,12 +64,14 @@ func decodeArchive(data []byte) (*archive, error) {
 			return nil, err
 		}
 		m := member{path: path.Clean("/" + header.Name)[1:], runs: header.Mode&0o100 != 0}
-		switch size += header.Size; {
+		size += header.Size
+		switch {
 		case header.Size > largestArchive || size > largestArchive:
 			return nil, fmt.Errorf("archives of more than %d MiB are %w", largestArchive>>20, errNotModelled)
 		case header.Typeflag == ustar.TypeReg:
 			content, err := io.ReadAll(r)
-			if m.content = hardware.Bytes(content); err != nil {
+			m.content = hardware.Bytes(content)
+			if err != nil {
 				return nil, err
 			}
 		case header.Typeflag != ustar.TypeDir:

@@ -29,11 +29,13 @@ type curling struct {
 func curl(c *call) int {
 	f := pflag.NewFlagSet("curl", pflag.ContinueOnError)
 	x := &curling{call: c}
-	x.follow, x.silent, x.fail = f.BoolP("location", "L", false, ""), f.BoolP("silent", "s", false, ""),
-		f.BoolP("fail", "f", false, "")
+	x.follow = f.BoolP("location", "L", false, "")
+	x.silent = f.BoolP("silent", "s", false, "")
+	x.fail = f.BoolP("fail", "f", false, "")
 	x.showErrors, x.insecure = f.BoolP("show-error", "S", false, ""), f.BoolP("insecure", "k", false, "")
-	x.verbose, x.head, x.include = f.BoolP("verbose", "v", false, ""), f.BoolP("head", "I", false, ""),
-		f.BoolP("include", "i", false, "")
+	x.verbose = f.BoolP("verbose", "v", false, "")
+	x.head = f.BoolP("head", "I", false, "")
+	x.include = f.BoolP("include", "i", false, "")
 	x.named, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
 	x.format, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "GET", "")
 	x.authority, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
@@ -88,7 +90,8 @@ func (x *curling) say(code int, format string, args ...any) {
 func (x *curling) ask(u *url.URL, address, to string) {
 	a := asking{call: x.call, url: u, address: address, insecure: *x.insecure, cert: *x.cert, agent: "curl/8.5.0"}
 	var wrong error
-	if a.connect, wrong = time.ParseDuration(*x.connect + "s"); wrong == nil {
+	a.connect, wrong = time.ParseDuration(*x.connect + "s")
+	if wrong == nil {
 		a.within, wrong = time.ParseDuration(*x.within + "s")
 	}
 	if wrong != nil {

@@ -76,8 +76,11 @@ func nslookup(c *call) int {
 	}
 	var found record
 	var err error
-	if r.timeout = 5 * time.Second; c.Env.BusyBox {
-		separator, r.attempts, r.timeout = ":", 2, r.timeout/2
+	r.timeout = 5 * time.Second
+	if c.Env.BusyBox {
+		separator = ":"
+		r.attempts = 2
+		r.timeout = r.timeout / 2
 		if found, err = r.find(name); errors.Is(err, hardware.ErrRefused) {
 			c.Failf(0, "nslookup: write to '%s': Connection refused", r.servers[0])
 			c.Proc.Sleep(2 * r.timeout)
@@ -173,7 +176,9 @@ func dig(c *call) int {
 	}
 	kind, aliasKind := "A", "CNAME"
 	if d.reverse {
-		d.name, kind, aliasKind = reverse(d.name)+".", "PTR", "PTR"
+		d.name = reverse(d.name) + "."
+		kind = "PTR"
+		aliasKind = "PTR"
 	}
 	began := c.Proc.Now()
 	found, ok := d.findPatiently(d.name, d.tries)
@@ -193,7 +198,11 @@ func dig(c *call) int {
 	for _, address := range found.addresses {
 		add(cmp.Or(found.alias, found.name), "A", address)
 	}
-	text, status, protocol := strings.Join(answers, ""), "NXDOMAIN", map[bool]string{true: "TCP", false: "UDP"}[d.tcp]
+	protocol := "UDP"
+	if d.tcp {
+		protocol = "TCP"
+	}
+	text, status := strings.Join(answers, ""), "NXDOMAIN"
 	if d.short || d.plain {
 		c.Printf("%s", text)
 		return 0

@@ -68,7 +68,8 @@ func newResolver(c *call) *resolver {
 	if r.servers == nil {
 		r.servers = []string{siteDNS}
 	}
-	if r.musl = strings.Contains(r.file("/etc/os-release"), "ID=alpine"); r.musl { // all attempts share the time
+	r.musl = strings.Contains(r.file("/etc/os-release"), "ID=alpine")
+	if r.musl { // all attempts share the time
 		r.timeout, r.tcp = r.timeout/time.Duration(r.attempts), false
 	}
 	return r
@@ -252,7 +253,8 @@ func (r *resolver) lookUp(server, full string) record {
 		case full != name:
 		case s.Spec.Type == corev1.ServiceTypeExternalName:
 			found.alias = strings.TrimSuffix(s.Spec.ExternalName, ".")
-			if r.aliases++; r.aliases < 8 { // names may lead to each other
+			r.aliases++
+			if r.aliases < 8 { // names may lead to each other
 				found.addresses = r.lookUp(server, found.alias).addresses
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:

@@ -56,7 +56,8 @@ func get(c *call, address string, follow bool) (a answer, took time.Duration, er
 			return a, 0, err
 		}
 		var known bool
-		if a, known = published(parsed); !known {
+		a, known = published(parsed)
+		if !known {
 			return a, 0, errors.New(parsed.Hostname())
 		}
 		if a.to == "" || !follow {
@@ -108,13 +109,20 @@ func sha256sum(c *call) int {
 		if found := sum(name); found == want {
 			c.Printf("%s: OK\n", name)
 		} else {
-			c.Printf("%s: FAILED%s\n", name, map[bool]string{true: " open or read"}[found == ""])
+			detail := ""
+			if found == "" {
+				detail = " open or read"
+			}
+			c.Printf("%s: FAILED%s\n", name, detail)
 			wrong++
 		}
 	}
 	if wrong > 0 {
-		return c.Failf(1, "sha256sum: WARNING: %d computed checksum%s did NOT match", wrong,
-			map[bool]string{true: "s"}[wrong > 1])
+		plural := ""
+		if wrong > 1 {
+			plural = "s"
+		}
+		return c.Failf(1, "sha256sum: WARNING: %d computed checksum%s did NOT match", wrong, plural)
 	}
 	return 0
 }

@@ -21,7 +21,9 @@ func wget(c *call) int {
 	f.Bool("no-verbose", false, "")
 	unchecked := f.Bool("no-check-certificate", false, "")
 	output, dir := f.StringP("output-document", "O", "", ""), f.StringP("directory-prefix", "P", ".", "")
-	limit, tries, spider := f.IntP("timeout", "T", 0, ""), f.IntP("tries", "t", 20, ""), f.Bool("spider", false, "")
+	limit := f.IntP("timeout", "T", 0, "")
+	tries := f.IntP("tries", "t", 20, "")
+	spider := f.Bool("spider", false, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
 		return c.Failf(2, "wget: %v (or not modelled by ksim)", err)
 	}
@@ -148,7 +150,8 @@ func (w *wgetting) save(r reply) int {
 	}
 	to := w.output
 	if to == "" {
-		if to = path.Base(w.url.Path); to == "." || to == "/" {
+		to = path.Base(w.url.Path)
+		if to == "." || to == "/" {
 			to = "index.html"
 		}
 		to = path.Join(w.dir, to)

@@ -80,7 +80,8 @@ func busyboxSave(c *call, text, named, to string, tell func(string, ...any)) int
 		to = path.Join(path.Dir(to), "index.html")
 	}
 	disk := c.Env.Machine.Disk()
-	switch to = cmp.Or(named, to); {
+	to = cmp.Or(named, to)
+	switch {
 	case to == "-":
 		tell("writing to stdout")
 		c.Printf("%s", text)

@@ -33,7 +33,11 @@ func crictl(c *call) int {
 		flags: pflag.NewFlagSet("crictl", pflag.ContinueOnError)}
 	args := c.Args[1:]
 	for len(args) > 1 && (args[0] == "-r" || args[0] == "--runtime-endpoint" || strings.HasPrefix(args[0], "--runtime-")) {
-		args = args[map[bool]int{true: 1, false: 2}[strings.Contains(args[0], "=")]:]
+		consumed := 2
+		if strings.Contains(args[0], "=") {
+			consumed = 1
+		}
+		args = args[consumed:]
 	}
 	if len(args) == 0 {
 		return c.Failf(0, "crictl - client for CRI; verbs: ps, pods, logs, inspect, stop, rm, images")
@@ -59,7 +63,11 @@ func crictl(c *call) int {
 	k.flags.String("namespace", "", "")
 	k.flags.StringP("state", "s", "", "")
 	k.flags.StringP("pod", "p", "", "")
-	k.flags.BoolP(map[bool]string{true: "force", false: "follow"}[strings.HasPrefix(verb, "rm")], "f", false, "")
+	longName := "follow"
+	if strings.HasPrefix(verb, "rm") {
+		longName = "force"
+	}
+	k.flags.BoolP(longName, "f", false, "")
 	k.flags.BoolP("interactive", "i", false, "")
 	k.flags.Bool("tty", false, "")
 	k.flags.Int("tail", -1, "")
@@ -146,7 +154,10 @@ func (k *cri) pods() int {
 	list := k.runtime.Sandboxes()
 	slices.SortStableFunc(list, func(a, b *containerd.Sandbox) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	for _, s := range list {
-		state := map[bool]string{true: "Ready", false: "NotReady"}[s.Ready]
+		state := "NotReady"
+		if s.Ready {
+			state = "Ready"
+		}
 		switch {
 		case !k.matches("name", s.Name), !k.matches("namespace", s.Namespace),
 			k.text("state") != "" && !strings.EqualFold(k.text("state"), state):
@@ -321,7 +332,11 @@ func (k *cri) removePod() int {
 			status = k.Failf(1, "FATA[0000] removing the pod sandbox %q: not found", id)
 			continue
 		}
-		k.Printf("%s sandbox %s\n", map[bool]string{true: "Stopped", false: "Removed"}[k.Args[1] == "stopp"], id)
+		verb := "Removed"
+		if k.Args[1] == "stopp" {
+			verb = "Stopped"
+		}
+		k.Printf("%s sandbox %s\n", verb, id)
 	}
 	return status
 }
@@ -354,7 +369,9 @@ func (k *cri) inspect() int {
 // since says how long ago something was, as crictl does (docker/go-units HumanDuration).
 func (k *cri) since(at time.Time) string {
 	d := k.Env.Machine.Clock().Now().Sub(at)
-	seconds, minutes, hours := int(d/time.Second), int(d/time.Minute), int((d+30*time.Minute)/time.Hour)
+	seconds := int(d / time.Second)
+	minutes := int(d / time.Minute)
+	hours := int((d + 30*time.Minute) / time.Hour)
 	switch {
 	case seconds < 1:
 		return "Less than a second ago"

@@ -79,11 +79,15 @@ func df(c *call) int {
 	if disk.Room() < 4096 { // less than a block
 		used = size
 	}
-	layout, title, number := "%-14s %10s %9s %9s %4s %s\n", []any{"1K-blocks", "Used", "Available"}, func(n int64) string {
+	layout := "%-14s %10s %9s %9s %4s %s\n"
+	title := []any{"1K-blocks", "Used", "Available"}
+	number := func(n int64) string {
 		return strconv.FormatInt(n, 10)
 	}
 	if *human {
-		layout, title, number = "%-14s %5s %5s %5s %4s %s\n", []any{"Size", "Used", "Avail"}, rounded
+		layout = "%-14s %5s %5s %5s %4s %s\n"
+		title = []any{"Size", "Used", "Avail"}
+		number = rounded
 	}
 	names, status := f.Args(), 0
 	if len(names) == 0 {
@@ -108,7 +112,9 @@ func df(c *call) int {
 
 func free(c *call) int {
 	f := pflag.NewFlagSet("free", pflag.ContinueOnError)
-	human, mebi, gibi := f.BoolP("human", "h", false, ""), f.BoolP("mebi", "m", false, ""), f.BoolP("gibi", "g", false, "")
+	human := f.BoolP("human", "h", false, "")
+	mebi := f.BoolP("mebi", "m", false, "")
+	gibi := f.BoolP("gibi", "g", false, "")
 	f.BoolP("kibi", "k", false, "")
 	if !parsed(c, f) {
 		return 1

@@ -182,7 +182,8 @@ func moment(text string, now time.Time) (at time.Time, ok bool) {
 	}
 	span, past := strings.CutSuffix(text, " ago")
 	if !past {
-		if span, past = strings.CutPrefix(text, "-"); !past {
+		span, past = strings.CutPrefix(text, "-")
+		if !past {
 			return time.Time{}, false
 		}
 	}

@@ -33,7 +33,9 @@ func nc(c *call) int {
 	case err != nil:
 		return c.Failf(1, "nc: getaddrinfo for host %q port %s: %v", f.Arg(0), f.Arg(1), err)
 	}
-	status, try, protocol := 0, knock, "tcp"
+	status := 0
+	try := knock
+	protocol := "tcp"
 	if *udp {
 		try, protocol = knockUDP, "udp"
 	}
@@ -86,7 +88,8 @@ func knock(c *call, address string, within time.Duration) error {
 	var failed error
 	c.External("nc", func(p *hardware.Process, proc *sim.Proc) int {
 		p.Dial(address, within, func(conn *hardware.Conn, err error) {
-			if failed = err; err == nil {
+			failed = err
+			if err == nil {
 				conn.Close()
 			}
 			done.Resolve(true, nil)

@@ -28,7 +28,9 @@ func openssl(c *call) int {
 		return signRequest(c)
 	}
 	var shown []string
-	file, within, silent := "", -1, false
+	file := ""
+	within := -1
+	silent := false
 	for args := c.Args[2:]; len(args) > 0; args = args[1:] {
 		switch option := args[0]; {
 		case option == "-in" && len(args) > 1:

@@ -158,7 +158,8 @@ func signRequest(c *call) int {
 	if err != nil {
 		return c.Failf(1, "Unable to load X509 request")
 	}
-	if text, status = sslRead(c, given["-CA"], "CA certificate"); status != 0 {
+	text, status = sslRead(c, given["-CA"], "CA certificate")
+	if status != 0 {
 		return status
 	}
 	authority, err := hardware.ParseCertificate(text)
@@ -166,7 +167,8 @@ func signRequest(c *call) int {
 		return c.Failf(1, "Could not read CA certificate from %s", given["-CA"])
 	}
 	if given["-CAkey"] != "" {
-		if _, status = sslRead(c, given["-CAkey"], "CA private key"); status != 0 {
+		_, status = sslRead(c, given["-CAkey"], "CA private key")
+		if status != 0 {
 			return status
 		}
 	}

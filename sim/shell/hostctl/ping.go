@@ -76,7 +76,8 @@ func (p *pinging) once(host, address string) bool {
 	if errors.Is(err, hardware.ErrNoRoute) {
 		return false
 	}
-	if p.sent++; p.sent == 1 {
+	p.sent++
+	if p.sent == 1 {
 		p.Printf("PING %s (%s) 56(84) bytes of data.\n", host, ip)
 	}
 	p.Proc.Sleep(takes)

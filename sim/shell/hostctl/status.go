@@ -59,7 +59,10 @@ func (r *request) status() int {
 			r.Printf("%s\n", line.short(r.Env.Machine.Name))
 		}
 	}
-	return map[bool]int{false: exitInactive}[status.State == systemd.Active]
+	if status.State != systemd.Active {
+		return exitInactive
+	}
+	return 0
 }
 
 // ago says how long something has lasted, as systemd does: 5min 3s ago.
@@ -70,7 +73,8 @@ func ago(d time.Duration) string {
 		name   string
 	}{{24 * time.Hour, "day"}, {time.Hour, "h"}, {time.Minute, "min"}, {time.Second, "s"}} {
 		n := d / unit.length
-		if d -= n * unit.length; n > 0 && len(parts) < 2 {
+		d -= n * unit.length
+		if n > 0 && len(parts) < 2 {
 			parts = append(parts, itoa(int(n))+unit.name)
 		}
 	}

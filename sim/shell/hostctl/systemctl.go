@@ -225,7 +225,10 @@ func (r *request) isActive() int {
 		return exitNoSuchUnit
 	}
 	r.Printf("%s\n", status.State)
-	return map[bool]int{false: exitInactive}[status.State == systemd.Active]
+	if status.State != systemd.Active {
+		return exitInactive
+	}
+	return 0
 }
 
 func (r *request) isFailed() int {
@@ -234,7 +237,10 @@ func (r *request) isFailed() int {
 		status.State = systemd.Inactive
 	}
 	r.Printf("%s\n", status.State)
-	return map[bool]int{false: 1}[status.State == systemd.Failed]
+	if status.State != systemd.Failed {
+		return 1
+	}
+	return 0
 }
 
 func (r *request) isEnabled() int {
@@ -243,7 +249,10 @@ func (r *request) isEnabled() int {
 		return exitNoSuchUnit
 	}
 	r.Printf("%s\n", enabled(r.systemd.Enabled(r.unit)))
-	return map[bool]int{false: 1}[r.systemd.Enabled(r.unit)]
+	if !r.systemd.Enabled(r.unit) {
+		return 1
+	}
+	return 0
 }
 
 func enabled(is bool) string {
@@ -276,16 +285,22 @@ func (r *request) show() int {
 	active, sub := words(status.State)
 	load := "loaded"
 	if err != nil {
-		load, active, sub = "not-found", "inactive", "dead"
+		load = "not-found"
+		active = "inactive"
+		sub = "dead"
 	}
 	pid := 0
 	if status.Process != nil {
 		pid = status.PID
 	}
+	needsReload := "no"
+	if status.NeedsReload {
+		needsReload = "yes"
+	}
 	r.Printf("Id=%s.service\nDescription=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nMainPID=%d\n"+
 		"NRestarts=%d\nExecMainStatus=%d\nNeedDaemonReload=%s\n", r.unit, status.Description, load, active, sub,
 		enabled(status.Enabled), pid, status.Restarts, status.Exit.Code,
-		map[bool]string{true: "yes", false: "no"}[status.NeedsReload])
+		needsReload)
 	return 0
 }
 

@@ -204,7 +204,8 @@ func (u *upgrade) unupgraded() (others []string, err error) {
 			images[p.Spec.NodeName] = p.Spec.Containers[0].Image
 		}
 	}
-	if own = images[u.node]; own == "" {
+	own = images[u.node]
+	if own == "" {
 		return nil, fmt.Errorf("cannot find kube-apiserver image for current control plane instance %s", u.node)
 	}
 	for node, image := range images { // any order: sorted below

@@ -110,13 +110,17 @@ func (r *run) configureJoin() error {
 		r.words = []string{token.APIServerEndpoint}
 		r.set("token", token.Token)
 		r.add("discovery-token-ca-cert-hash", token.CACertHashes)
-		r.set("discovery-token-unsafe-skip-ca-verification", map[bool]string{true: "true"}[token.UnsafeSkipCAVerification])
+		if token.UnsafeSkipCAVerification {
+			r.set("discovery-token-unsafe-skip-ca-verification", "true")
+		}
 	}
 	if j.ControlPlane != nil {
 		r.set("control-plane", "true")
 		r.set("certificate-key", j.ControlPlane.CertificateKey)
 	}
-	r.set("dry-run", map[bool]string{true: "true"}[j.DryRun])
+	if j.DryRun {
+		r.set("dry-run", "true")
+	}
 	r.add("ignore-preflight-errors", j.NodeRegistration.IgnorePreflightErrors)
 	return nil
 }

@@ -222,7 +222,9 @@ func (i *initialization) mark() error {
 
 // tellMark says which labels and taints the node gets.
 func (r *run) tellMark() {
-	tag, role, labels := "mark-control-plane", "control-plane", r.here().Labels()
+	tag := "mark-control-plane"
+	role := "control-plane"
+	labels := r.here().Labels()
 	if r.version.Minor < worded {
 		tag, role = "markmaster", "master"
 	}

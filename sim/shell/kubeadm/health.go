@@ -90,7 +90,9 @@ func (u *upgrade) runJob(nodes []*corev1.Node) error {
 		role = api.LabelMaster
 	}
 	name := fmt.Sprintf("%s-%d", jobName, u.Env.Machine.Clock().Now().UnixMilli())
-	none, seconds, deadline := int32(0), int32(jobWithin/time.Second)+5, int64(jobWithin/time.Second)+5 // with a margin
+	none := int32(0)
+	seconds := int32(jobWithin/time.Second) + 5
+	deadline := int64(jobWithin/time.Second) + 5 // with a margin
 	meta := metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}
 	job := &batchv1.Job{ObjectMeta: meta, Spec: batchv1.JobSpec{
 		BackoffLimit: &none, TTLSecondsAfterFinished: &seconds, ActiveDeadlineSeconds: &deadline,

@@ -85,8 +85,11 @@ func (r *run) initialize() error {
 			return fmt.Errorf("ksim skips whole phases of kubeadm init, and those of addon; not %s", name)
 		}
 	}
-	r.Printf("[init] %ssing Kubernetes version: %s\n", map[bool]string{true: "u", false: "U"}[r.version.Minor < 13],
-		i.release.Version())
+	using := "Using"
+	if r.version.Minor < 13 {
+		using = "using"
+	}
+	r.Printf("[init] %s Kubernetes version: %s\n", using, i.release.Version())
 	for _, p := range phases {
 		if slices.Contains(skipped, p.name) {
 			continue
@@ -258,7 +261,10 @@ func (i *initialization) wait() error {
 		i.Printf("[wait-control-plane] Waiting for the kubelet to boot up the control plane as static Pods from directory "+
 			"%q. This can take up to 4m0s\n", dir)
 	default:
-		at := map[bool]string{true: " at http://127.0.0.1:10248/healthz"}[i.version.Minor >= 31]
+		at := ""
+		if i.version.Minor >= 31 {
+			at = " at http://127.0.0.1:10248/healthz"
+		}
 		i.Printf("[wait-control-plane] Waiting for the kubelet to boot up the control plane as static Pods from directory "+
 			"%q\n[kubelet-check] Waiting for a healthy kubelet%s. This can take up to 4m0s\n", dir, at)
 		i.until(4*time.Minute, pollEvery, func() bool { return i.listens(10250) })

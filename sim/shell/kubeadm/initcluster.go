@@ -213,11 +213,15 @@ func (i *initialization) bootstrapToken() error {
 	if i.version.Minor >= 18 {
 		i.Printf("[%s] %s RBAC rules to allow Node Bootstrap tokens to get nodes\n", tag, first)
 	}
+	creating := "Creating"
+	if i.version.Minor < 15 {
+		creating = "creating"
+	}
 	i.Printf("[%s] %s RBAC rules to allow Node Bootstrap tokens to post CSRs in order for nodes to get long term "+
 		"certificate credentials\n[%[1]s] %[2]s RBAC rules to allow the csrapprover controller automatically approve CSRs "+
 		"from a Node Bootstrap Token\n[%[1]s] %[2]s RBAC rules to allow certificate rotation for all node client "+
 		"certificates in the cluster\n[%[1]s] %[3]s the \"cluster-info\" ConfigMap in the \"kube-public\" namespace\n", tag,
-		first, map[bool]string{true: "creating", false: "Creating"}[i.version.Minor < 15])
+		first, creating)
 	if i.dry {
 		return nil
 	}

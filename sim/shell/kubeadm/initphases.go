@@ -23,7 +23,10 @@ func (r *run) say(old, now string, args ...any) { r.here().Say(old, now, args...
 // self returns the first node of the new cluster.
 func (i *initialization) self() *phases.Node {
 	n := i.onNode(i.cluster, i.release)
-	n.Server, n.Address, n.First, n.Dry = i.server(), i.address(), true, i.dry
+	n.Server = i.server()
+	n.Address = i.address()
+	n.First = true
+	n.Dry = i.dry
 	return n
 }
 
@@ -67,9 +70,12 @@ func (i *initialization) localEtcd() error {
 	if i.cluster.Etcd.External != nil {
 		return nil
 	}
+	file := ""
+	if i.version.Minor < worded {
+		file = "/etcd.yaml"
+	}
 	i.say("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
-		"local etcd in %q", i.directory("/etc/kubernetes/manifests")+map[bool]string{true: "/etcd.yaml"}[i.version.Minor <
-		worded])
+		"local etcd in %q", i.directory("/etc/kubernetes/manifests")+file)
 	return i.manifest(i.self().Etcd(nil, ""))
 }
 

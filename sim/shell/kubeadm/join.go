@@ -143,7 +143,10 @@ func (r *run) join() error {
 		_, err := r.get(api.Nodes, "", r.node)
 		return err == nil
 	}) {
-		phase := map[bool]string{true: "kubelet-wait-bootstrap", false: "kubelet-start"}[local]
+		phase := "kubelet-start"
+		if local {
+			phase = "kubelet-wait-bootstrap"
+		}
 		return r.in(phase, joinPhases, errors.New("timed out waiting for the condition"))
 	}
 	if control && !local {

@@ -82,7 +82,10 @@ func (i *initialization) done() error {
 		i.Printf(asRoot)
 	}
 	i.Printf(podNetwork)
-	experimental := map[bool]string{true: "experimental-"}[i.version.Minor < 16]
+	experimental := ""
+	if i.version.Minor < 16 {
+		experimental = "experimental-"
+	}
 	join := fmt.Sprintf("kubeadm join %s --token %s \\\n\t--discovery-token-ca-cert-hash %s ", server, token, pin)
 	control := fmt.Sprintf("%s\\\n\t--%scontrol-plane ", join, experimental)
 	switch {

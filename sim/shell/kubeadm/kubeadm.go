@@ -123,7 +123,9 @@ func (r *run) report(err error) int {
 	if err == nil {
 		return 0
 	}
-	status, prefix, hint := exitError, "", ""
+	status := exitError
+	prefix := ""
+	hint := ""
 	var known *failure
 	if errors.As(err, &known) {
 		status = known.status

@@ -54,7 +54,10 @@ func (r *run) upgradeNode() error {
 	if err := r.connect(path); err != nil {
 		return err
 	}
-	tag := map[bool]string{true: "upgrade", false: "upgrade/config"}[r.version.Minor >= phased]
+	tag := "upgrade/config"
+	if r.version.Minor >= phased {
+		tag = "upgrade"
+	}
 	r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n", tag)
 	r.Printf("[%s] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n", tag)
 	target, err := r.configured()

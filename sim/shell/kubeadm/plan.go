@@ -188,14 +188,19 @@ func (u *upgrade) summed(w *tabwriter.Writer, now *api.Release, nodes []*corev1.
 	var versions []string
 	for _, n := range nodes {
 		version := n.Status.NodeInfo.KubeletVersion
-		if count[version]++; count[version] == 1 {
+		count[version]++
+		if count[version] == 1 {
 			versions = append(versions, version)
 		}
 	}
 	slices.Sort(versions)
 	fmt.Fprintln(w, header)
 	for i, version := range versions {
-		fmt.Fprintf(w, "%s\t%d x %s\t%s\n", map[bool]string{true: names[0]}[i == 0], count[version], version, to)
+		label := ""
+		if i == 0 {
+			label = names[0]
+		}
+		fmt.Fprintf(w, "%s\t%d x %s\t%s\n", label, count[version], version, to)
 	}
 	_ = w.Flush() // the shell's streams take everything
 	u.Printf("\nUpgrade to the latest %s:\n\n", what)

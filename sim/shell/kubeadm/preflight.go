@@ -24,14 +24,21 @@ func (i *initialization) preflight() error {
 	if err := i.judgeChecks(i.checks()); err != nil {
 		return err
 	}
-	tag := map[bool]string{true: "preflight/images", false: "preflight"}[i.version.Minor < worded]
+	tag := "preflight"
+	if i.version.Minor < worded {
+		tag = "preflight/images"
+	}
 	if i.dry {
 		i.Printf("[%s] Would pull the required images (like 'kubeadm config images pull')\n", tag)
 		return nil
 	}
+	preposition := ""
+	if i.version.Minor < 31 {
+		preposition = "in "
+	}
 	i.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%[1]s] This might take a minute or two, "+
 		"depending on the speed of your internet connection\n[%[1]s] You can also perform this action %sbeforehand using "+
-		"'kubeadm config images pull'\n", tag, map[bool]string{true: "in "}[i.version.Minor < 31])
+		"'kubeadm config images pull'\n", tag, preposition)
 	i.proc.Sleep(pullTime)
 	return nil
 }

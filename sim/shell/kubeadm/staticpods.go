@@ -122,7 +122,9 @@ func (s *swap) same(pod *phases.StaticPod) bool {
 
 // component upgrades one static pod (upgradeComponent).
 func (s *swap) component(pod *phases.StaticPod) error {
-	name, path, disk := pod.Component, pod.Path(), s.Env.Machine.Disk()
+	name := pod.Component
+	path := pod.Path()
+	disk := s.Env.Machine.Disk()
 	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
 	equal := s.same(pod)
 	if equal && !(name == etcdName && s.serverChanges) {

@@ -27,7 +27,8 @@ func (r *run) createToken() error {
 	}
 	token := r.here().NewToken()
 	if len(r.words) > 0 {
-		if token = r.words[0]; !validToken(token) {
+		token = r.words[0]
+		if !validToken(token) {
 			return fmt.Errorf("the bootstrap token %q was not of the form %q", token, tokenForm)
 		}
 	}

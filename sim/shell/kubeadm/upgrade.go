@@ -156,7 +156,10 @@ func (r *run) supported(tag string) error {
 
 // configTag stands before what is wrong with the configuration (enforceRequirements, cmd/upgrade/common.go).
 func (r *run) configTag() string {
-	return map[bool]string{true: "upgrade/config", false: "upgrade/init config"}[r.version.Minor < 30]
+	if r.version.Minor < 30 {
+		return "upgrade/config"
+	}
+	return "upgrade/init config"
 }
 
 const configCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
@@ -172,7 +175,10 @@ func (u *upgrade) pullImages() {
 	if u.version.Minor < 15 {
 		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlane, []string{"etcd"}))
 	} else {
-		tag := map[bool]string{true: "upgrade/prepull", false: "upgrade/preflight"}[u.version.Minor < phased]
+		tag := "upgrade/preflight"
+		if u.version.Minor < phased {
+			tag = "upgrade/prepull"
+		}
 		u.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%s] This might take a minute or two, "+
 			"depending on the speed of your internet connection\n[%s] You can also perform this action beforehand using "+
 			"'kubeadm config images pull'\n", tag, tag, tag)
@@ -232,8 +238,10 @@ func (r *run) clusterVersion() (*api.Release, error) {
 
 // enforcePolicy is EnforceVersionPolicies (phases/upgrade/policy.go).
 func (u *upgrade) enforcePolicy() error {
-	what := map[bool]string{true: "[upgrade/version] You have chosen to change", false: "[upgrade/preflight] You have " +
-		"chosen to upgrade"}[u.version.Minor < phased]
+	what := "[upgrade/preflight] You have chosen to upgrade"
+	if u.version.Minor < phased {
+		what = "[upgrade/version] You have chosen to change"
+	}
 	to := u.target.Version()
 	u.Printf("%s the cluster version to %q\n", what, to)
 	now, err := u.clusterVersion()

@@ -188,7 +188,9 @@ func (a *applier) sendApply(d *document, content map[string]any, manager string)
 }
 
 func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
-	r.Verb, r.Resource, r.DryRun = api.Patch, d.mapping.Resource, a.dry == dryServer
+	r.Verb = api.Patch
+	r.Resource = d.mapping.Resource
+	r.DryRun = a.dry == dryServer
 	r.Namespace, r.Name = d.object.GetNamespace(), d.object.GetName()
 	resp, err := a.do(r)
 	if err != nil {

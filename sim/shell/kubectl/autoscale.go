@@ -42,7 +42,8 @@ func runAutoscale(k *kubectl, args []string) error {
 				at.resource.GVK.Kind, at.resource.GVK.GroupVersion().WithResource(at.resource.Plural))
 		}
 		scaler := &autoscalingv2.HorizontalPodAutoscaler{}
-		if scaler.Name = k.text("name"); scaler.Name == "" {
+		scaler.Name = k.text("name")
+		if scaler.Name == "" {
 			scaler.Name = at.name
 		}
 		if dry != dryClient || k.flags.Changed("namespace") {
@@ -50,7 +51,8 @@ func runAutoscale(k *kubectl, args []string) error {
 		}
 		scaler.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference{Kind: at.resource.GVK.Kind, Name: at.name,
 			APIVersion: at.resource.GVK.GroupVersion().String()}
-		if scaler.Spec.MaxReplicas = most; least > 0 {
+		scaler.Spec.MaxReplicas = most
+		if least > 0 {
 			scaler.Spec.MinReplicas = &least
 		}
 		scaler.Spec.Metrics = metrics

@@ -101,7 +101,8 @@ func (k *kubectl) inFiles() ([]*info, error) {
 		case local && strings.HasPrefix(k.verb, "set"):
 			at.object = d.object
 		case k.verb == "expose" || k.verb == "autoscale": // the file says all that they want to know
-			if at.object = d.object; d.err != nil {
+			at.object = d.object
+			if d.err != nil {
 				problems = append(problems, d.err)
 				continue
 			}

@@ -44,7 +44,8 @@ func readBegun(all usage.Commands, words []string) begunLine {
 		value := word
 		if line.flag == nil && strings.HasPrefix(word, "-") {
 			name, given, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
-			if line.flag = line.command.Flag(name); line.flag == nil {
+			line.flag = line.command.Flag(name)
+			if line.flag == nil {
 				line.flag = all.Root().Flag(name)
 			}
 			if line.flag != nil && line.flag.Bare != "" {
@@ -75,7 +76,9 @@ func readBegun(all usage.Commands, words []string) begunLine {
 func Complete(cluster admin.Cluster, before []string, begun string) []string {
 	all := usage.Read()
 	line := readBegun(all, before)
-	command, args, namespace := line.command, line.args, line.namespace
+	command := line.command
+	args := line.args
+	namespace := line.namespace
 	switch subs := all.Subcommands(command); {
 	case line.flag != nil && line.flag.Name == "namespace":
 		return named(cluster, api.Namespaces, "")

@@ -109,7 +109,10 @@ func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 		case k.text("output") == "name":
 			fmt.Fprintln(w, context.Name)
 		default:
-			mark := map[bool]string{true: "*"}[context.Name == c.CurrentContext]
+			mark := ""
+			if context.Name == c.CurrentContext {
+				mark = "*"
+			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", mark, context.Name, context.Context.Cluster, context.Context.User,
 				context.Context.Namespace)
 		}

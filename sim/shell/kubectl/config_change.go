@@ -317,7 +317,8 @@ func changeField(fields map[string]any, field, value string, raw bool) error {
 		if err != nil {
 			return err
 		}
-		if fields[field] = yes; !yes {
+		fields[field] = yes
+		if !yes {
 			delete(fields, field)
 		}
 	case strings.HasSuffix(field, "-data") && raw:

@@ -62,7 +62,9 @@ func (d *debugging) tell(format string, args ...any) {
 }
 
 func (d *debugging) check(names []string) error {
-	image, copies, container := d.text("image"), d.text("copy-to") != "", d.text("container")
+	image := d.text("image")
+	copies := d.text("copy-to") != ""
+	container := d.text("container")
 	for _, flag := range []string{"replace", "same-node", "set-image"} {
 		if d.flags.Changed(flag) && !copies {
 			return fmt.Errorf("--%s may only be used with --copy-to.", flag)
@@ -105,7 +107,8 @@ func (d *debugging) debug(name string) error {
 	case *corev1.Node:
 		pod, container, err = d.onNode(target)
 	case *corev1.Pod:
-		if pod = target; d.text("copy-to") != "" {
+		pod = target
+		if d.text("copy-to") != "" {
 			pod, container, err = d.inCopy(target)
 		} else {
 			container, err = d.inPod(target)
@@ -141,7 +144,9 @@ func (d *debugging) name() string {
 
 // fill sets what the flags and the profile say of the debugging container.
 func (d *debugging) fill(c *corev1.Container, onNode bool) {
-	c.Image, c.Stdin, c.TTY = cmp.Or(d.text("image"), c.Image), d.is("stdin"), d.is("tty")
+	c.Image = cmp.Or(d.text("image"), c.Image)
+	c.Stdin = d.is("stdin")
+	c.TTY = d.is("tty")
 	c.ImagePullPolicy = cmp.Or(corev1.PullPolicy(d.text("image-pull-policy")), c.ImagePullPolicy)
 	if len(d.command) > 0 && d.is("arguments-only") {
 		c.Args = d.command
@@ -202,7 +207,8 @@ func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, 
 	pod = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: d.text("copy-to"), Namespace: original.Namespace,
 		Annotations: original.Annotations}, Spec: *original.Spec.DeepCopy()}
 	spec := &pod.Spec
-	if spec.EphemeralContainers = nil; !d.is("same-node") {
+	spec.EphemeralContainers = nil
+	if !d.is("same-node") {
 		spec.NodeName = ""
 	}
 	if d.flags.Changed("share-processes") {

@@ -80,7 +80,8 @@ func (k *kubectl) incomplete(c *discovery.Catalog) error {
 			reasons = append(reasons, v.String()+": the server is currently unable to handle the request")
 		}
 	}
-	if slices.Sort(reasons); reasons == nil {
+	slices.Sort(reasons)
+	if reasons == nil {
 		return nil
 	}
 	return usagef("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
@@ -123,8 +124,11 @@ func runAPIResources(k *kubectl, args []string) error {
 	w := output.Tabs(k.Stdout)
 	defer w.Flush()
 	if format != "name" && !k.is("no-headers") {
-		fmt.Fprintf(w, "NAME\tSHORTNAMES\tAPIVERSION\tNAMESPACED\tKIND%s\n",
-			map[bool]string{true: "\tVERBS\tCATEGORIES"}[format == "wide"])
+		wideColumns := ""
+		if format == "wide" {
+			wideColumns = "\tVERBS\tCATEGORIES"
+		}
+		fmt.Fprintf(w, "NAME\tSHORTNAMES\tAPIVERSION\tNAMESPACED\tKIND%s\n", wideColumns)
 	}
 	for i := range all {
 		printResource(w, &all[i], format)

@@ -81,7 +81,8 @@ func (d *drainer) judge(pod *corev1.Pod) judgement {
 		if d.Minor >= 14 {
 			j.warnings = nil
 		}
-		if filter(pod, &j); !j.leaves {
+		filter(pod, &j)
+		if !j.leaves {
 			break
 		}
 	}

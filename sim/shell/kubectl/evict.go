@@ -188,7 +188,8 @@ func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed 
 				pending = append(pending, pod)
 			}
 		}
-		if pods = pending; len(pods) == 0 {
+		pods = pending
+		if len(pods) == 0 {
 			return nil
 		}
 		now := d.proc.Now()

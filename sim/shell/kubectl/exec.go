@@ -26,7 +26,10 @@ func runExec(k *kubectl, args []string) error {
 		return usagef("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
 			"See 'kubectl exec -h' for help and examples")
 	case dash < 0 && k.minor() >= 18 && !k.is("quiet"):
-		again := map[bool]string{true: "kubectl "}[k.minor() == 18] // as v1.18 says it
+		again := ""
+		if k.minor() == 18 {
+			again = "kubectl " // v1.18 prints the word twice
+		}
 		k.Failf(0, "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use %skubectl exec "+
 			"[POD] -- [COMMAND] instead.", again)
 	}

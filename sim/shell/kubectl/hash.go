@@ -23,7 +23,9 @@ func contentHash(obj api.Object) string {
 			content["binaryData"] = obj.BinaryData
 		}
 	case *corev1.Secret:
-		content["kind"], content["type"], content["data"] = "Secret", obj.Type, obj.Data
+		content["kind"] = "Secret"
+		content["type"] = obj.Type
+		content["data"] = obj.Data
 	}
 	text, err := json.Marshal(content)
 	if err != nil {

@@ -50,7 +50,8 @@ func runDump(k *kubectl, _ []string) error {
 	if d.printer, err = format.Printer(); err != nil {
 		return err
 	}
-	if d.directory = k.text("output-directory"); d.directory == "-" {
+	d.directory = k.text("output-directory")
+	if d.directory == "-" {
 		d.directory = ""
 	}
 	if _, err := d.list(api.Nodes, "", "nodes"); err != nil {

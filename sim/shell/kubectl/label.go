@@ -134,7 +134,8 @@ func (t *tagger) change(at *info) error {
 	}
 	for _, key := range t.removed {
 		_, found := now[key]
-		if gone = gone || found; !found && t.what == "label" && t.dry != dryClient && !t.is("local") {
+		gone = gone || found
+		if !found && t.what == "label" && t.dry != dryClient && !t.is("local") {
 			t.Printf("label %q not found.\n", key)
 		}
 		delete(now, key)

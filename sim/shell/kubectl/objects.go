@@ -108,7 +108,8 @@ func (k *kubectl) listChunks(r *api.Request) (group, error) {
 		} else {
 			all.table.Rows = append(all.table.Rows, resp.Table.Rows...)
 		}
-		if r.Continue = resp.Continue; r.Continue == "" {
+		r.Continue = resp.Continue
+		if r.Continue == "" {
 			return all, nil
 		}
 	}

@@ -104,7 +104,8 @@ func podPort(pod *corev1.Pod, name string) (int, error) {
 			if p.Name != name && int(p.ContainerPort) != number {
 				continue
 			}
-			if udp = p.Protocol == corev1.ProtocolUDP; !udp {
+			udp = p.Protocol == corev1.ProtocolUDP
+			if !udp {
 				return int(p.ContainerPort), nil
 			}
 		}

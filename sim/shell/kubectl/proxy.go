@@ -46,7 +46,10 @@ func (k *kubectl) passOn(call *hardware.Call) {
 		return
 	}
 	r := *asked
-	r.User, r.Groups, r.Token, r.As = "", nil, "", nil
+	r.User = ""
+	r.Groups = nil
+	r.Token = ""
+	r.As = nil
 	k.client.Start(&r, func(resp *api.Response, err error) {
 		if err != nil {
 			call.Fail(err)

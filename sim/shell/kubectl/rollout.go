@@ -75,7 +75,8 @@ func rolloutRestart(k *kubectl, args []string) error {
 		var template *corev1.PodTemplateSpec
 		switch obj := obj.(type) {
 		case *appsv1.Deployment:
-			if template = &obj.Spec.Template; obj.Spec.Paused {
+			template = &obj.Spec.Template
+			if obj.Spec.Paused {
 				return errors.New("can't restart paused deployment (run rollout resume first)")
 			}
 		case *appsv1.DaemonSet:

@@ -179,7 +179,8 @@ func (t *tainting) change(node *corev1.Node) (done string, err error) {
 		taints = slices.DeleteFunc(taints, func(old corev1.Taint) bool {
 			return old.Key == r.Key && (r.Effect == "" || old.Effect == r.Effect)
 		})
-		if removed = len(taints) != before; !removed {
+		removed = len(taints) != before
+		if !removed {
 			problems = append(problems, fmt.Errorf("taint %q not found", r.ToString()))
 		}
 	}

@@ -26,10 +26,14 @@ func runTop(k *kubectl, args []string) error {
 	if sortBy != "" && sortBy != "cpu" && sortBy != "memory" {
 		return usagef("--sort-by accepts only cpu or memory")
 	}
-	top, kind, selector := k.topPods, "pod", "selector"
+	top := k.topPods
+	kind := "pod"
+	selector := "selector"
 	switch args[0] {
 	case "node", "nodes", "no":
-		top, kind, selector = k.topNodes, "node", "--selector"
+		top = k.topNodes
+		kind = "node"
+		selector = "--selector"
 	case "pod", "pods", "po":
 	default:
 		return needsSubcommand(k, args)
@@ -101,7 +105,8 @@ func (k *kubectl) topNodes(name string) error {
 	room := map[string]corev1.ResourceList{}
 	for _, obj := range nodes {
 		node := obj.(*corev1.Node)
-		if room[node.Name] = node.Status.Allocatable; k.is("show-capacity") {
+		room[node.Name] = node.Status.Allocatable
+		if k.is("show-capacity") {
 			room[node.Name] = node.Status.Capacity
 		}
 		if at := slices.IndexFunc(found, func(m metrics.Metrics) bool { return m.Name == node.Name }); at >= 0 {
@@ -152,9 +157,13 @@ func (k *kubectl) topPods(name string) error {
 		}
 		for _, c := range m.Containers {
 			part := consumed(pod.names+"\t"+c.Name, c.Usage)
-			pod.milli, pod.bytes, pod.parts = pod.milli+part.milli, pod.bytes+part.bytes, append(pod.parts, part)
+			pod.milli = pod.milli + part.milli
+			pod.bytes = pod.bytes + part.bytes
+			pod.parts = append(pod.parts, part)
 		}
-		list, total.milli, total.bytes = append(list, pod), total.milli+pod.milli, total.bytes+pod.bytes
+		list = append(list, pod)
+		total.milli = total.milli + pod.milli
+		total.bytes = total.bytes + pod.bytes
 	}
 	k.sortUsage(list)
 	w := output.Tabs(k.Stdout)
@@ -163,7 +172,8 @@ func (k *kubectl) topPods(name string) error {
 		fmt.Fprint(w, head+"\tCPU(cores)\tMEMORY(bytes)\n")
 	}
 	for _, pod := range list {
-		if k.sortUsage(pod.parts); !k.is("containers") {
+		k.sortUsage(pod.parts)
+		if !k.is("containers") {
 			pod.parts = []consumption{pod}
 		}
 		for _, u := range pod.parts {

@@ -147,7 +147,8 @@ func pathCheck(text string) (waitCheck, error) {
 	}
 	wanted := ""
 	if len(parts) == 2 {
-		if wanted = strings.Trim(parts[1], `'"`); wanted == "" {
+		wanted = strings.Trim(parts[1], `'"`)
+		if wanted == "" {
 			return waitCheck{}, errors.New("jsonpath wait has to have a value after equal sign, like " +
 				"--for=jsonpath='{.status.readyReplicas}'=3")
 		}

@@ -282,7 +282,8 @@ func (d *document) decode() {
 			d.unstored = append(d.unstored, read.Findings[i].String())
 		}
 	}
-	if d.unknown = wrong; wrong != nil {
+	d.unknown = wrong
+	if wrong != nil {
 		d.err = d.badRequest("strict decoding error: " + strings.Join(wrong, ", "))
 	}
 	d.notes = notesOf(d.mapping, read)

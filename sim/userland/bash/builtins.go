@@ -142,7 +142,8 @@ func (r *runner) jump(args []string, io program.Streams) int {
 		return 0
 	}
 	r.leave = min(n, r.loops)
-	if r.skip = args[0] == "continue"; r.skip {
+	r.skip = args[0] == "continue"
+	if r.skip {
 		r.leave--
 	}
 	return 0
@@ -155,7 +156,10 @@ func (r *runner) comeBack(args []string, io program.Streams) int {
 	}
 	status, ok := r.number(args, r.Status, io)
 	r.returns = true
-	return map[bool]int{true: status & 255, false: program.ExitUsage}[ok]
+	if ok {
+		return status & 255
+	}
+	return program.ExitUsage
 }
 
 func (r *runner) shift(args []string, io program.Streams) int {
@@ -289,7 +293,8 @@ func (r *runner) describe(args []string, io program.Streams) int {
 		case word:
 			fmt.Fprintln(io.Stdout, wordFor(what))
 		case what == "":
-			if status = 1; !short {
+			status = 1
+			if !short {
 				r.fail(io, 1, "%s: %s: not found", args[0], name)
 			}
 		case short:
@@ -346,7 +351,8 @@ func (r *runner) trap(args []string, io program.Streams) int {
 	}
 	status := 0
 	for _, name := range args[2:] {
-		switch name = signalName(name); name {
+		name = signalName(name)
+		switch name {
 		case "EXIT", "0":
 			r.onExit = text
 		case "ERR":

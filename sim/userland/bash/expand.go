@@ -80,7 +80,11 @@ func (r *runner) arithmetic(io program.Streams, list ...syntax.ArithmExpr) bool 
 			return false
 		}
 	}
-	r.Status = map[bool]int{true: 1}[result == 0]
+	if result == 0 {
+		r.Status = 1
+	} else {
+		r.Status = 0
+	}
 	return result != 0
 }
 
@@ -165,7 +169,8 @@ func (r *runner) closeFiles(n int) {
 
 func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 	disk := r.Machine.Disk()
-	if dir = r.Path(dir); !disk.IsDir(dir) {
+	dir = r.Path(dir)
+	if !disk.IsDir(dir) {
 		return nil, hardware.ErrNotExist
 	}
 	var entries []fs.DirEntry
@@ -371,7 +376,8 @@ func countBraces(word *syntax.Word) int {
 		if exp.Sequence && len(exp.Elems) > 1 {
 			from, errFrom := strconv.Atoi(exp.Elems[0].Lit())
 			to, errTo := strconv.Atoi(exp.Elems[1].Lit())
-			if n = 256; errFrom == nil && errTo == nil {
+			n = 256
+			if errFrom == nil && errTo == nil {
 				n = max(from-to, to-from) + 1
 			}
 		}

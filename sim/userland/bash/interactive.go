@@ -16,7 +16,8 @@ import (
 // converse runs the shell that a program has opened until it is left, and returns its exit status.
 func (r *runner) converse(login *program.Login, name string, io program.Streams) int {
 	shell, tty := New(login.Env, r.Find), io.Stdin.TTY()
-	if shell.Prompt, shell.name = true, name; login.Find != nil {
+	shell.Prompt, shell.name = true, name
+	if login.Find != nil {
 		shell.Find = login.Find
 	}
 	outer := tty.Interrupt

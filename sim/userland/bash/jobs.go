@@ -62,7 +62,9 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 		release()
 		j.done.Resolve(status.Code, nil)
 	})
-	r.jobs, r.started, r.Status = append(r.jobs, j), j.process.PID, 0
+	r.jobs = append(r.jobs, j)
+	r.started = j.process.PID
+	r.Status = 0
 	if r.Prompt {
 		fmt.Fprintf(prompt.Stderr, "[%d] %d\n", j.number, j.process.PID)
 	}
@@ -177,7 +179,8 @@ func (r *runner) wait(args []string, io program.Streams) int {
 	}
 	if len(args) == 0 {
 		for _, j := range slices.Clone(r.jobs) {
-			if r.awaits(j); r.traps.pending {
+			r.awaits(j)
+			if r.traps.pending {
 				return 143
 			}
 		}
@@ -273,11 +276,13 @@ func (r *runner) kill(args []string, io program.Streams) int {
 	probe := false
 	if len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		name := args[0][1:]
-		if args = args[1:]; (name == "s" || name == "n") && len(args) > 0 {
+		args = args[1:]
+		if (name == "s" || name == "n") && len(args) > 0 {
 			name, args = args[0], args[1:]
 		}
 		var known bool
-		if sig, known = signalOf(name); name == "0" {
+		sig, known = signalOf(name)
+		if name == "0" {
 			probe = true
 		} else if !known {
 			r.fail(io, 1, "kill: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", name)
@@ -370,7 +375,8 @@ func (r *runner) signals(io program.Streams) {
 	if r.traps.pending {
 		r.traps.pending = false
 		status := r.Status
-		if r.eval(r.traps.onTerm, io); !r.exiting {
+		r.eval(r.traps.onTerm, io)
+		if !r.exiting {
 			r.Status = status
 		}
 	}

@@ -39,7 +39,8 @@ func (r *runner) count(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.
 	status := 0
 	for loop.Cond == nil || r.arithmetic(io, loop.Cond) {
 		goesOn := r.round(body, io)
-		if status = r.Status; !goesOn {
+		status = r.Status
+		if !goesOn {
 			return
 		}
 		if loop.Post != nil {
@@ -54,7 +55,8 @@ func (r *runner) repeat(cmd *syntax.WhileClause, io program.Streams) {
 	status := 0
 	for r.condition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returns {
 		goesOn := r.round(cmd.Do, io)
-		if status = r.Status; !goesOn {
+		status = r.Status
+		if !goesOn {
 			return
 		}
 	}

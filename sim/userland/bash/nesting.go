@@ -31,8 +31,11 @@ func tooDeep(text string) (at int, deep bool) {
 	if len(text) < maxNested {
 		return 0, false
 	}
-	open, joined, row, word := 0, 0, 0, 0 // word: where the present one begins
-	last := byte(' ')                     // that was no space
+	open := 0
+	joined := 0
+	row := 0
+	word := 0         // the index at which the current word begins
+	last := byte(' ') // the last character that was not a space
 	for i := range len(text) {
 		c := text[i]
 		switch c {

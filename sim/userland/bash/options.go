@@ -185,14 +185,17 @@ func (r *runner) shopt(args []string, io program.Streams) int {
 
 // read takes a line of the input; its status is 1 at the end.
 func (r *runner) read(args []string, io program.Streams) int {
-	raw, array, names := false, "", args[1:]
+	raw := false
+	array := ""
+	names := args[1:]
 	for len(names) > 0 && strings.HasPrefix(names[0], "-") {
 		switch option := names[0]; {
 		case option == "-r" || option == "-s":
 			raw = raw || option == "-r"
 		case (option == "-a" || option == "-ra" || option == "-p" || option == "-rp") && len(names) > 1:
 			raw = raw || option[1] == 'r'
-			if names = names[1:]; strings.HasSuffix(option, "a") { // a prompt is for terminals
+			names = names[1:]
+			if strings.HasSuffix(option, "a") { // a prompt is for terminals
 				array = names[0]
 			}
 		default:
@@ -224,7 +227,10 @@ func (r *runner) read(args []string, io program.Streams) int {
 			}
 		}
 	}
-	return map[bool]int{false: 1}[whole]
+	if !whole {
+		return 1
+	}
+	return 0
 }
 
 // mapfile takes all lines of the input.

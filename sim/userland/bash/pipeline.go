@@ -17,7 +17,9 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	ends := make([]*sim.Future[int], last)
 	from, cause := io.Stdin, r.proc.Kernel().Cause()
 	for i, side := range sides[:last] {
-		in, out, done := from, &program.Pipe{}, sim.NewFuture[int]()
+		in := from
+		out := &program.Pipe{}
+		done := sim.NewFuture[int]()
 		streams := program.Streams{Stdin: in, Stdout: out, Stderr: io.Stderr}
 		if both[i] {
 			streams.Stderr = out

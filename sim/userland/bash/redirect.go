@@ -38,7 +38,9 @@ func (f *file) Write(b []byte) (int, error) {
 // Put replaces what the file holds. Leaves out: that the output of other commands may be in the same file.
 func (f *file) Put(content hardware.Content) {
 	f.timer.Stop()
-	f.opened, f.fresh, f.mine = true, nil, nil
+	f.opened = true
+	f.fresh = nil
+	f.mine = nil
 	if err := f.machine.Disk().Write(f.path, content); err != nil && f.err == nil {
 		f.err = err
 	}

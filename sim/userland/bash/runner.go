@@ -60,7 +60,8 @@ func (r *runner) afford(kind program.Work, n int, io program.Streams) bool {
 	if r.Budget.Spend(r.proc, kind, n) {
 		return true
 	}
-	if r.Status = 1; r.Budget.Killed() {
+	r.Status = 1
+	if r.Budget.Killed() {
 		r.Status = program.ExitKilled
 	}
 	if what := r.Budget.Complaint(); what != "" {
@@ -107,7 +108,11 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		r.signals(unredirected) // before set -e acts on the status of an interrupted wait
 	}
 	if stmt.Negated {
-		r.Status = map[bool]int{true: 1, false: 0}[r.Status == 0]
+		if r.Status == 0 {
+			r.Status = 1
+		} else {
+			r.Status = 0
+		}
 		return
 	}
 	if r.Status != 0 && r.tested == 0 && !r.stopped() && !listed(stmt.Cmd) {
@@ -367,7 +372,10 @@ func (r *runner) invoke(body *syntax.Stmt, args []string, io program.Streams) {
 	r.statement(body, io)
 	last := len(r.locals) - 1
 	r.restore(r.locals[last])
-	r.params, r.loops, r.locals, r.returns = params, loops, r.locals[:last], false
+	r.params = params
+	r.loops = loops
+	r.locals = r.locals[:last]
+	r.returns = false
 }
 
 // sigpipe ends a program that writes to a pipe without a reader.

@@ -81,7 +81,8 @@ func (s *Shell) End(p *sim.Proc, io program.Streams) {
 		status := s.Status
 		s.onExit = ""
 		r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
-		if r.eval(text, io); !r.exiting {
+		r.eval(text, io)
+		if !r.exiting {
 			s.Status = status
 		}
 	}
@@ -112,7 +113,11 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.Environment = r.Clone()
 	inner.functions, inner.aliases = maps.Clone(r.functions), maps.Clone(r.aliases)
 	inner.outer = append(r.outer[:len(r.outer):len(r.outer)], r.jobs...)
-	inner.jobs, inner.onExit, inner.Prompt, inner.traps, inner.process = nil, "", false, &traps{}, nil
+	inner.jobs = nil
+	inner.onExit = ""
+	inner.Prompt = false
+	inner.traps = &traps{}
+	inner.process = nil
 	sub := &runner{Shell: &inner, proc: p, cause: r.cause, tested: r.tested}
 	if len(r.locals) > 0 { // still in a function, whose variables are copies now
 		sub.locals = []map[string]saved{{}}

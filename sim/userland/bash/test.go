@@ -23,7 +23,10 @@ func (r *runner) test(expr syntax.TestExpr, io program.Streams) int {
 	case r.exiting:
 		return r.Status
 	}
-	return map[bool]int{false: 1}[holds]
+	if !holds {
+		return 1
+	}
+	return 0
 }
 
 func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, problem string) {
@@ -43,7 +46,8 @@ func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, pr
 	case *syntax.BinaryTest:
 		switch x.Op {
 		case syntax.AndTest, syntax.OrTest:
-			if holds, problem = r.holds(x.X, io); holds == (x.Op == syntax.OrTest) || problem != "" {
+			holds, problem = r.holds(x.X, io)
+			if holds == (x.Op == syntax.OrTest) || problem != "" {
 				return holds, problem
 			}
 			return r.holds(x.Y, io)
@@ -72,7 +76,10 @@ func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, pr
 func (r *runner) value(operand string, io program.Streams) string {
 	expr, err := syntax.NewParser().Arithmetic(strings.NewReader(operand))
 	if err != nil || expr == nil {
-		return map[bool]string{true: "0", false: operand}[err == nil]
+		if err == nil {
+			return "0"
+		}
+		return operand
 	}
 	if n, err := expand.Arithm(r.config(io), expr); err == nil {
 		return strconv.Itoa(n)
@@ -109,7 +116,10 @@ func (r *runner) bracket(args []string, io program.Streams) int {
 		r.fail(io, program.ExitUsage, "%s: %s", name, problem)
 		return program.ExitUsage
 	}
-	return map[bool]int{false: 1}[holds]
+	if !holds {
+		return 1
+	}
+	return 0
 }
 
 // question judges the words of test, by their number as POSIX has it; -o binds less than -a.
@@ -191,7 +201,9 @@ func (r *runner) compare(left, op, right string) (holds bool, problem string) {
 		if op == "-ot" {
 			left, right = right, left
 		}
-		disk, newer, older := r.Machine.Disk(), r.Path(left), r.Path(right)
+		disk := r.Machine.Disk()
+		newer := r.Path(left)
+		older := r.Path(right)
 		return disk.Exists(newer) && (!disk.Exists(older) || disk.Modified(newer) > disk.Modified(older)), ""
 	}
 	if !slices.Contains(numeric, op) {

@@ -73,7 +73,11 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	if shown == 0 {
 		r.list(attr, io)
 	}
-	r.Status = map[bool]int{true: 1}[failed]
+	if failed {
+		r.Status = 1
+	} else {
+		r.Status = 0
+	}
 }
 
 // read takes options as -x and -ra; false: one of them is unknown.
@@ -139,10 +143,15 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 		v, ok = r.element(v, a, io)
 	default:
 		var value string
-		if value, ok = r.literal(a.Value, io); a.Append {
+		value, ok = r.literal(a.Value, io)
+		if a.Append {
 			value = v.String() + value
 		}
-		v.Set, v.Kind, v.Str, v.List, v.Map = true, expand.String, value, nil, nil
+		v.Set = true
+		v.Kind = expand.String
+		v.Str = value
+		v.List = nil
+		v.Map = nil
 	}
 	if !ok || !r.afford(program.Steps, copied(v, a), io) {
 		return false
@@ -232,7 +241,10 @@ func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams
 	if v.Kind == expand.String {
 		v.List = []string{v.Str}
 	}
-	v.Set, v.Kind, v.List, v.Indexes = true, expand.Indexed, slices.Clone(v.List), slices.Clone(v.Indexes)
+	v.Set = true
+	v.Kind = expand.Indexed
+	v.List = slices.Clone(v.List)
+	v.Indexes = slices.Clone(v.Indexes)
 	return put(v, index, value), true
 }
 

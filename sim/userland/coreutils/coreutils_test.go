@@ -67,7 +67,9 @@ func TestSedSaysWhatIsWrongWithAScript(t *testing.T) {
 func run(stdin string, args ...string) (out string, status int) {
 	var stdout, stderr bytes.Buffer
 	c := &call{Args: args, Env: &program.Environment{Budget: &program.Budget{}}}
-	c.Stdin, c.Stdout, c.Stderr = program.Text(stdin), &stdout, &stderr
+	c.Stdin = program.Text(stdin)
+	c.Stdout = &stdout
+	c.Stderr = &stderr
 	for _, p := range Programs() {
 		if p.Name == args[0] {
 			status = p.Run(c)

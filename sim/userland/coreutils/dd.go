@@ -11,7 +11,13 @@ import (
 
 // dd copies blocks (dd(1), coreutils 9.4). Leaves out: conversions of the text, and flags that say nothing of syncing.
 func dd(c *call) int {
-	from, to, size, count, skip, quiet, syncs := "", "", int64(512), int64(-1), int64(0), false, false
+	from := ""
+	to := ""
+	size := int64(512)
+	count := int64(-1)
+	skip := int64(0)
+	quiet := false
+	syncs := false
 	for _, arg := range c.Args[1:] {
 		name, value, _ := strings.Cut(arg, "=")
 		var err error
@@ -51,17 +57,24 @@ func dd(c *call) int {
 	}
 	for n := int64(0); n < skip && input.Bytes(c.Proc, int(size)) != ""; n++ {
 	}
-	full, partial, written := int64(0), 0, int64(0)
+	full := int64(0)
+	partial := 0
+	written := int64(0)
 	var kept strings.Builder
 	for ; count < 0 || full < count; full++ {
 		block := input.Bytes(c.Proc, int(size))
-		if written += int64(len(block)); to == "" {
+		written += int64(len(block))
+		if to == "" {
 			c.Printf("%s", block)
 		} else if to != "/dev/null" {
 			kept.WriteString(block)
 		}
 		if int64(len(block)) < size {
-			partial = map[bool]int{true: 1}[block != ""]
+			if block != "" {
+				partial = 1
+			} else {
+				partial = 0
+			}
 			break
 		}
 	}

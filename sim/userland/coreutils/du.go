@@ -28,7 +28,9 @@ type usage struct {
 
 func du(c *call) int {
 	o := newOptions(c)
-	every, sum, human := o.flag("a", "all"), o.flag("s", "summarize"), o.flag("h", "human-readable")
+	every := o.flag("a", "all")
+	sum := o.flag("s", "summarize")
+	human := o.flag("h", "human-readable")
 	o.flag("c", "total")
 	names, ok := o.parse(1)
 	if !ok {

@@ -33,7 +33,8 @@ func (p *patience) Done() <-chan struct{} {
 func (*patience) Err() error { return nil }
 
 func (p *patience) spend(n int) {
-	if p.left -= n; p.left < 0 {
+	p.left -= n
+	if p.left < 0 {
 		p.call.Spend(program.Steps, math.MaxInt32) // the shell ends it, as a loop of its own
 	}
 }

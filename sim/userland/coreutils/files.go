@@ -14,8 +14,12 @@ const exitTrouble = 2
 
 func ls(c *call) int {
 	o := newOptions(c)
-	long, all, almost := o.flag("l", "long"), o.flag("a", "all"), o.flag("A", "almost-all")
-	byTime, reverse, itself := o.flag("t", "time"), o.flag("r", "reverse"), o.flag("d", "directory")
+	long := o.flag("l", "long")
+	all := o.flag("a", "all")
+	almost := o.flag("A", "almost-all")
+	byTime := o.flag("t", "time")
+	reverse := o.flag("r", "reverse")
+	itself := o.flag("d", "directory")
 	o.flag("1", "one")
 	o.flag("h", "human-readable")
 	recursive := o.flag("R", "recursive")
@@ -65,7 +69,11 @@ func ls(c *call) int {
 	}
 	for i, dir := range dirs {
 		if len(names) > 1 || *recursive {
-			c.Printf("%s%s:\n", map[bool]string{true: "\n"}[i > 0 || len(files) > 0], dir)
+			separator := ""
+			if i > 0 || len(files) > 0 {
+				separator = "\n"
+			}
+			c.Printf("%s%s:\n", separator, dir)
 		}
 		full := c.Env.Path(dir)
 		entries := c.Env.Machine.Disk().Entries(full)
@@ -253,7 +261,10 @@ func rm(c *call) int {
 			status = c.Failf(1, "rm: refusing to remove '.' or '..' directory: skipping '%s'", name)
 			continue
 		case full == "/" && !*unsafe:
-			same := map[bool]string{true: " (same as '/')"}[name != "/"]
+			same := ""
+			if name != "/" {
+				same = " (same as '/')"
+			}
 			status = c.Failf(1, "rm: it is dangerous to operate recursively on '%s'%s\n"+
 				"rm: use --no-preserve-root to override this failsafe", name, same)
 			continue

@@ -28,7 +28,9 @@ func oldGrep(c *call) int {
 
 func grep(c *call) int {
 	g, o := &grepping{call: c}, newOptions(c)
-	ignore, fixed, extended := o.flag("i", "ignore-case"), o.flag("F", "fixed-strings"), o.flag("E", "extended-regexp")
+	ignore := o.flag("i", "ignore-case")
+	fixed := o.flag("F", "fixed-strings")
+	extended := o.flag("E", "extended-regexp")
 	perl, basic := o.flag("P", "perl-regexp"), o.flag("G", "basic-regexp")
 	word, line := o.flag("w", "word-regexp"), o.flag("x", "line-regexp")
 	recursive, noNames := o.flag("r", "recursive"), o.flag("h", "no-filename")
@@ -95,7 +97,8 @@ func anyOf(patterns []string, fixed, extended bool) string {
 	}
 	list := strings.Split(strings.Join(patterns, "\n"), "\n")
 	for i, one := range list {
-		if list[i] = regexp.QuoteMeta(one); !fixed {
+		list[i] = regexp.QuoteMeta(one)
+		if !fixed {
 			list[i] = regular(one, extended)
 		}
 	}
@@ -142,7 +145,8 @@ func (g *grepping) run(files []string, named bool) int {
 		} else if name = "(standard input)"; !named && !g.names {
 			name = ""
 		}
-		if g.file(name, named, from); g.found && g.quiet {
+		g.file(name, named, from)
+		if g.found && g.quiet {
 			return 0
 		}
 	}
@@ -154,7 +158,10 @@ func (g *grepping) run(files []string, named bool) int {
 
 // file writes what matches in one file, line by line as it comes.
 func (g *grepping) file(name string, named bool, from *program.Pipe) {
-	matches, n, shown, after := 0, 0, 0, 0
+	matches := 0
+	n := 0
+	shown := 0
+	after := 0
 	var before []string // lines that may have to be shown
 	show := func(n int, line, mark string) {
 		prefix := ""
@@ -206,12 +213,18 @@ func (g *grepping) file(name string, named bool, from *program.Pipe) {
 			show(n-len(before)+i, earlier, "-")
 		}
 		show(n, line, ":")
-		before, shown, after = nil, n, g.after
+		before = nil
+		shown = n
+		after = g.after
 	}
 	g.found = g.found || matches > 0 || g.without
 	if g.without {
 		g.Printf("%s\n", name)
 	} else if g.count {
-		g.Printf("%s%d\n", map[bool]string{true: name + ":"}[named], matches)
+		prefix := ""
+		if named {
+			prefix = name + ":"
+		}
+		g.Printf("%s%d\n", prefix, matches)
 	}
 }

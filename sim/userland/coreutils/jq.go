@@ -38,9 +38,15 @@ type filter struct {
 
 func jq(c *call) int {
 	f, o := &filter{call: c}, newOptions(c)
-	f.raw, f.join, f.compact = o.flag("r", "raw-output"), o.flag("j", "join-output"), o.flag("c", "compact-output")
-	f.slurp, f.rawInput, f.none = o.flag("s", "slurp"), o.flag("R", "raw-input"), o.flag("n", "null-input")
-	f.byExit, f.tab, f.indent = o.flag("e", "exit-status"), o.Bool("tab", false, ""), o.Int("indent", 2, "")
+	f.raw = o.flag("r", "raw-output")
+	f.join = o.flag("j", "join-output")
+	f.compact = o.flag("c", "compact-output")
+	f.slurp = o.flag("s", "slurp")
+	f.rawInput = o.flag("R", "raw-input")
+	f.none = o.flag("n", "null-input")
+	f.byExit = o.flag("e", "exit-status")
+	f.tab = o.Bool("tab", false, "")
+	f.indent = o.Int("indent", 2, "")
 	o.flag("S", "sort-keys")
 	o.flag("M", "monochrome-output")
 	o.Bool("unbuffered", false, "")

@@ -45,14 +45,18 @@ func seq(c *call) int {
 		}
 		args[i], numbers[i] = strconv.Itoa(n), n
 	}
-	first, step, last := 1, 1, numbers[0]
+	first := 1
+	step := 1
+	last := numbers[0]
 	switch len(args) {
 	case 0:
 		return c.Failf(1, "seq: missing operand")
 	case 2:
 		first, last = numbers[0], numbers[1]
 	case 3:
-		first, step, last = numbers[0], numbers[1], numbers[2]
+		first = numbers[0]
+		step = numbers[1]
+		last = numbers[2]
 	}
 	if step == 0 {
 		return c.Failf(1, "seq: invalid Zero increment value: '0'")
@@ -66,7 +70,8 @@ func seq(c *call) int {
 		if n != first {
 			b.WriteString(*separator)
 		}
-		if fmt.Fprintf(&b, "%0*d", width, n); b.Len() > 4096 {
+		fmt.Fprintf(&b, "%0*d", width, n)
+		if b.Len() > 4096 {
 			c.Printf("%s", b.String())
 			b.Reset()
 			c.Proc.Sleep(0) // lets who reads come
@@ -123,7 +128,6 @@ func expr(c *call) int {
 	if errA != nil || errB != nil {
 		return c.Failf(exitTrouble, "expr: non-integer argument")
 	}
-	truth := map[bool]int{true: 1}
 	result := 0
 	switch args[1] {
 	case "+":
@@ -136,20 +140,29 @@ func expr(c *call) int {
 		if b == 0 {
 			return c.Failf(exitTrouble, "expr: division by zero")
 		}
-		if result = a / b; args[1] == "%" {
+		result = a / b
+		if args[1] == "%" {
 			result = a % b
 		}
 	case "<":
-		result = truth[a < b]
+		result = oneIf(a < b)
 	case ">":
-		result = truth[a > b]
+		result = oneIf(a > b)
 	case "=":
-		result = truth[a == b]
+		result = oneIf(a == b)
 	default:
 		return c.Failf(exitTrouble, "expr: syntax error: unexpected argument '%s'", args[1])
 	}
 	c.Printf("%d\n", result)
-	return truth[result == 0]
+	return oneIf(result == 0)
+}
+
+// oneIf returns 1 if condition is true and 0 otherwise, which is how expr prints a comparison.
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 func encode(c *call) int {
@@ -217,7 +230,10 @@ func checksum(c *call) int {
 		if failed > 0 {
 			c.Failf(1, "%s: WARNING: %d computed checksum did NOT match", c.Args[0], failed)
 		}
-		return map[bool]int{false: 1}[ok && failed == 0]
+		if !ok || failed != 0 {
+			return 1
+		}
+		return 0
 	}
 	if len(files) == 0 {
 		files = []string{"-"}
@@ -273,7 +289,10 @@ func reorder(c *call) int {
 		lines = columns(lines, *separator)
 	}
 	printLines(c, lines)
-	return map[bool]int{false: 1}[ok]
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 // columns sets fields below one another, two blanks apart.
@@ -296,7 +315,8 @@ func columns(lines []string, separator string) []string {
 	for n, row := range rows {
 		var b bytes.Buffer
 		for i, field := range row {
-			if b.WriteString(field); i < len(row)-1 {
+			b.WriteString(field)
+			if i < len(row)-1 {
 				b.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(field)+2))
 			}
 		}

@@ -33,7 +33,8 @@ func mktemp(c *call) int {
 		template = args[0]
 	}
 	if (len(args) == 0 || *inTemporary) && *dir == "" {
-		if *dir = c.Env.Lookup("TMPDIR"); *dir == "" {
+		*dir = c.Env.Lookup("TMPDIR")
+		if *dir == "" {
 			*dir = "/tmp"
 		}
 	}
@@ -59,7 +60,10 @@ func mktemp(c *call) int {
 		case disk.Exists(full):
 			continue
 		case !c.Env.IsDir(path.Dir(full)):
-			what := map[bool]string{true: "directory", false: "file"}[*directory]
+			what := "file"
+			if *directory {
+				what = "directory"
+			}
 			return c.Failf(1, "mktemp: failed to create %s via template '%s': No such file or directory", what,
 				path.Join(*dir, template+*suffix))
 		case *dry:

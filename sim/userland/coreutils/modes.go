@@ -58,7 +58,10 @@ func install(c *call) int {
 		for _, name := range names {
 			c.Env.Machine.Disk().MakeDir(c.Env.Path(name))
 		}
-		return map[bool]int{false: 1}[ok && *directories]
+		if !ok || !*directories {
+			return 1
+		}
+		return 0
 	}
 	from, to, ok := sources(c, o)
 	if !ok {
@@ -95,8 +98,13 @@ func ln(c *call) int {
 	case len(names) == 1:
 		names = append(names, ".")
 	}
-	status, disk, to := 0, c.Env.Machine.Disk(), names[len(names)-1]
-	kind := map[bool]string{true: "symbolic", false: "hard"}[*symbolic]
+	status := 0
+	disk := c.Env.Machine.Disk()
+	to := names[len(names)-1]
+	kind := "hard"
+	if *symbolic {
+		kind = "symbolic"
+	}
 	for _, name := range names[:len(names)-1] {
 		full, link := c.Env.Path(name), target(c, name, to)
 		if *symbolic { // its target is relative to the link
@@ -145,7 +153,8 @@ func stat(c *call) int {
 	}
 	for i := 0; i < len(*format)-1; i++ {
 		if (*format)[i] == '%' {
-			if i++; !strings.Contains("%nsFaugUGY", (*format)[i:i+1]) {
+			i++
+			if !strings.Contains("%nsFaugUGY", (*format)[i:i+1]) {
 				return c.Failf(1, "stat: the format %%%c is not modelled by ksim", (*format)[i])
 			}
 		}
@@ -153,10 +162,14 @@ func stat(c *call) int {
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range names {
 		full := c.Env.Path(name)
-		kind, mode, size := "regular file", "644", disk.Size(full)
+		kind := "regular file"
+		mode := "644"
+		size := disk.Size(full)
 		switch {
 		case c.Env.IsDir(full):
-			kind, mode, size = "directory", "755", 4096
+			kind = "directory"
+			mode = "755"
+			size = 4096
 		case !disk.Exists(full):
 			status = c.Failf(1, "stat: cannot statx '%s': No such file or directory", name)
 			continue

@@ -56,7 +56,10 @@ func sed(c *call) int {
 	if c.Env.Budget.Killed() {
 		return program.ExitKilled
 	}
-	return map[bool]int{false: exitTrouble}[ok]
+	if !ok {
+		return exitTrouble
+	}
+	return 0
 }
 
 // parse reads the arguments; it returns what is wrong with them, "" if nothing.
@@ -88,10 +91,13 @@ func (o *sedOptions) parse(args []string) string {
 				case 'E', 'r':
 					o.extended = true
 				case 'i':
-					o.inPlace, o.suffix, letters = true, letters, ""
+					o.inPlace = true
+					o.suffix = letters
+					letters = ""
 				case 'e', 'f':
 					if letters == "" {
-						if i++; i == len(args) {
+						i++
+						if i == len(args) {
 							return "option requires an argument -- '" + string(letter) + "'"
 						}
 						letters = args[i]
@@ -229,7 +235,8 @@ func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, writ
 func (r *sedRun) has(i int) bool {
 	for len(r.lines) <= i && !r.ended {
 		line, whole := strings.CutSuffix(r.read(), "\n")
-		if r.ended = !whole; whole || line != "" {
+		r.ended = !whole
+		if whole || line != "" {
 			r.lines, r.open = append(r.lines, line), !whole
 		}
 	}
@@ -298,7 +305,8 @@ func (r *sedRun) do(c *sedCommand) {
 	case 'i':
 		r.out.WriteString(c.text + "\n")
 	case 'c':
-		if r.deleted = true; !c.inRange || c.negated {
+		r.deleted = true
+		if !c.inRange || c.negated {
 			r.out.WriteString(c.text + "\n")
 		}
 	case 's':
@@ -383,7 +391,8 @@ func (r *sedRun) substitute(c *sedCommand) bool {
 		}
 		b.WriteString(r.space[at:m[0]])
 		for _, part := range c.with {
-			if b.WriteString(part.text); part.group >= 0 && m[2*part.group] >= 0 {
+			b.WriteString(part.text)
+			if part.group >= 0 && m[2*part.group] >= 0 {
 				b.WriteString(r.space[m[2*part.group]:m[2*part.group+1]])
 			}
 		}

@@ -60,7 +60,8 @@ func (p *sedParser) commands(inBlock bool) ([]*sedCommand, error) {
 			}
 			return list, nil
 		case '}':
-			if p.at++; !inBlock {
+			p.at++
+			if !inBlock {
 				return nil, fmt.Errorf("unexpected `}'")
 			}
 			return list, nil
@@ -157,7 +158,8 @@ func (p *sedParser) address(ends bool) (*sedAddress, error) {
 		p.at++
 		return &sedAddress{relative: true, step: p.number()}, nil
 	case c == '/' || c == '\\':
-		if p.at++; c == '\\' {
+		p.at++
+		if c == '\\' {
 			c = p.next()
 		}
 		pattern, ok := p.pattern(c)

@@ -11,8 +11,12 @@ import (
 
 func sortLines(c *call) int {
 	o := newOptions(c)
-	numeric, reverse, unique := o.flag("n", "numeric-sort"), o.flag("r", "reverse"), o.flag("u", "unique")
-	human, fold, version := o.flag("h", "human-numeric-sort"), o.flag("f", "ignore-case"), o.flag("V", "version-sort")
+	numeric := o.flag("n", "numeric-sort")
+	reverse := o.flag("r", "reverse")
+	unique := o.flag("u", "unique")
+	human := o.flag("h", "human-numeric-sort")
+	fold := o.flag("f", "ignore-case")
+	version := o.flag("V", "version-sort")
 	stable := o.flag("s", "stable")
 	key, separator := o.StringP("key", "k", "", ""), o.StringP("field-separator", "t", "", "")
 	files, ok := o.parse(exitTrouble)
@@ -53,7 +57,8 @@ func sortLines(c *call) int {
 			order = -order
 		}
 		if order == 0 && !*unique && !*stable {
-			if order = cmp.Compare(a, b); *reverse {
+			order = cmp.Compare(a, b)
+			if *reverse {
 				order = -order
 			}
 		}

@@ -36,7 +36,10 @@ func cat(c *call) int {
 		text, ok = c.Input(files)
 		c.Printf("%s", text)
 	}
-	return map[bool]int{false: 1}[ok]
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 // passed gives the file that the output goes to what another one holds, if that is no text.
@@ -78,14 +81,18 @@ func counted(c *call) (part count, files []string, follow, ok bool) {
 		part.bytes = strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--bytes")
 		value := strings.TrimLeft(arg, "-")
 		value = strings.TrimPrefix(strings.TrimPrefix(value, "lines="), "bytes=")
-		if value = strings.TrimPrefix(strings.TrimPrefix(value, "n"), "c"); value == "" && len(args) > 1 {
+		value = strings.TrimPrefix(strings.TrimPrefix(value, "n"), "c")
+		if value == "" && len(args) > 1 {
 			args = args[1:]
 			value = args[0]
 		}
 		part.plus = strings.HasPrefix(value, "+")
 		var err error
 		if part.n, err = strconv.Atoi(value); err != nil {
-			what := map[bool]string{true: "bytes", false: "lines"}[part.bytes]
+			what := "lines"
+			if part.bytes {
+				what = "bytes"
+			}
 			c.Failf(1, "%s: invalid number of %s: '%s'", c.Args[0], what, value)
 			return part, nil, false, false
 		}
@@ -109,7 +116,11 @@ func eachFile(c *call, files []string, show func(name string, from *program.Pipe
 			}
 		}
 		if len(files) > 1 {
-			c.Printf("%s==> %s <==\n", map[bool]string{true: "\n"}[i > 0], name)
+			separator := ""
+			if i > 0 {
+				separator = "\n"
+			}
+			c.Printf("%s==> %s <==\n", separator, name)
 		}
 		show(name, from)
 	}
@@ -230,14 +241,18 @@ func wc(c *call) int {
 	}
 	for _, name := range files {
 		text, found := c.Input([]string{name})
-		if ok = ok && found; found {
+		ok = ok && found
+		if found {
 			show(counts(text), name)
 		}
 	}
 	if len(files) > 1 {
 		show(total, "total")
 	}
-	return map[bool]int{false: 1}[ok]
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 func tee(c *call) int {
@@ -322,7 +337,10 @@ func uniq(c *call) int {
 		n++
 	}
 	show(before, n)
-	return map[bool]int{false: 1}[ok]
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 func cut(c *call) int {
@@ -358,7 +376,10 @@ func cut(c *call) int {
 		}
 		c.Printf("%s\n", strings.Join(chosen, by))
 	}
-	return map[bool]int{false: 1}[ok]
+	if !ok {
+		return 1
+	}
+	return 0
 }
 
 // ranges reads a list as 1,3-5,7-.
@@ -407,7 +428,11 @@ func tr(c *call) int {
 	change := func(ch rune) rune {
 		i := slices.Index(from, ch)
 		if *others { // all that is not in the set becomes the last of the other one
-			i = map[bool]int{true: len(to), false: -1}[i < 0]
+			if i < 0 {
+				i = len(to)
+			} else {
+				i = -1
+			}
 		}
 		switch {
 		case i >= 0 && *remove:

@@ -66,7 +66,8 @@ const (
 
 // Ask counts a request over the network. A loop that sends very many is slowed down.
 func (b *Budget) Ask(p *sim.Proc) {
-	if b.asked++; b.asked > unhurried {
+	b.asked++
+	if b.asked > unhurried {
 		p.Sleep(max(pause-p.Now().Sub(b.askedAt), 0))
 	}
 	b.askedAt = p.Now()

@@ -82,7 +82,8 @@ func (p *Pipe) Write(b []byte) (int, error) {
 
 // End says that one who writes does not any more; the last one ends the pipe.
 func (p *Pipe) End() {
-	if p.held--; p.held < 0 {
+	p.held--
+	if p.held < 0 {
 		p.ended = p.ended || p.tty == nil // a pseudo-terminal delivers its lines first
 		p.changed.Broadcast()
 	}
@@ -183,7 +184,8 @@ type output struct {
 
 // Write implements io.Writer. Errors: ErrPipe, also for who has written too much.
 func (o *output) Write(b []byte) (n int, err error) {
-	if err = ErrPipe; o.spend == nil || o.spend(len(b)) {
+	err = ErrPipe
+	if o.spend == nil || o.spend(len(b)) {
 		n, err = o.Writer.Write(b)
 	}
 	if err == ErrPipe && o.broken != nil {

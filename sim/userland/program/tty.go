@@ -83,8 +83,11 @@ func (t *TTY) press(keys []byte) {
 			t.lines, t.line = append(t.lines, string(t.line)), nil
 		case key == ctrlC:
 			shown = append(shown, "^C"...)
-			t.line, t.lines, t.pipe.unread = nil, nil, nil
-			if show(); t.Interrupt != nil {
+			t.line = nil
+			t.lines = nil
+			t.pipe.unread = nil
+			show()
+			if t.Interrupt != nil {
 				t.Interrupt()
 			}
 		case key == backspace || key == '\b' || key == ctrlU || key == ctrlW:

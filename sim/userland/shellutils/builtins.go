@@ -79,7 +79,8 @@ func id(c *program.Call) int {
 	list := func(root, separator string, ids ...int64) string {
 		words := make([]string, len(ids))
 		for i, id := range ids {
-			if words[i] = strconv.FormatInt(id, 10); id == 0 {
+			words[i] = strconv.FormatInt(id, 10)
+			if id == 0 {
 				words[i] = root
 			}
 		}
@@ -119,7 +120,9 @@ func exit(c *program.Call) int {
 }
 
 func echo(c *program.Call) int {
-	args, end, escapes := c.Args[1:], "\n", false
+	args := c.Args[1:]
+	end := "\n"
+	escapes := false
 	for ; len(args) > 0 && (args[0] == "-n" || args[0] == "-e"); args = args[1:] {
 		if args[0] == "-n" {
 			end = ""

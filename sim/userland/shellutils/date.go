@@ -149,7 +149,10 @@ func integer(digits string) int {
 }
 
 func (m *dateString) date(year, month, day string) bool {
-	m.year, m.month, m.day, m.dated = integer(year), time.Month(integer(month)), integer(day), true
+	m.year = integer(year)
+	m.month = time.Month(integer(month))
+	m.day = integer(day)
+	m.dated = true
 	at := time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC)
 	return at.Month() == m.month && at.Day() == m.day
 }
@@ -163,7 +166,9 @@ func (m *dateString) named(year, month, day string) bool {
 }
 
 func (m *dateString) time24(found []string) bool {
-	hour, minute, second := integer(found[1]), integer(found[2]), integer(found[3])
+	hour := integer(found[1])
+	minute := integer(found[2])
+	second := integer(found[3])
 	if found[4] != "" {
 		hour %= 12
 		if found[4] == "p" {

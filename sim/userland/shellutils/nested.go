@@ -240,7 +240,9 @@ func xargs(c *program.Call) int {
 		streams.Stdin = program.Text("")
 		return c.Exec(c.Proc, c.Env, command, streams)
 	}
-	status, ran, lines := 0, false, 0
+	status := 0
+	ran := false
+	lines := 0
 	var words []string
 	for line := c.Stdin.Line(c.Proc); line != "" || len(words) > 0; line = c.Stdin.Line(c.Proc) {
 		if *replace == "" {
@@ -253,7 +255,8 @@ func xargs(c *program.Call) int {
 		}
 		for len(words) >= atOnce || (line == "" || *mostLines > 0 && lines%*mostLines == 0) && len(words) > 0 {
 			n := min(atOnce, len(words))
-			if ran = true; run(words[:n]) != 0 {
+			ran = true
+			if run(words[:n]) != 0 {
 				status = 123 // xargs(1): a command exited with 1 to 125
 			}
 			words = words[n:]

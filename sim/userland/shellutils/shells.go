@@ -30,7 +30,8 @@ func runBash(c *program.Call) int {
 		script, kept := c.Env.Script(c.Env.Path(args[0]))
 		text := string(script.Text)
 		if !kept {
-			if text, kept = c.Read(args[0]); !kept {
+			text, kept = c.Read(args[0])
+			if !kept {
 				return program.ExitNotFound
 			}
 		}
@@ -66,12 +67,16 @@ func follow(shell *bash.Shell, c *program.Call) int {
 }
 
 func sudo(c *program.Call) int {
-	args, shell, inner := c.Args[1:], []string{"bash"}, c.Env.Clone()
+	args := c.Args[1:]
+	shell := []string{"bash"}
+	inner := c.Env.Clone()
 	opens := false
 	for ; len(args) > 0 && strings.HasPrefix(args[0], "-"); args = args[1:] {
 		switch option := args[0]; {
 		case option == "-i":
-			opens, shell, inner = true, []string{"bash", "-l"}, program.NewEnvironment(c.Env.Host, c.Env.Machine)
+			opens = true
+			shell = []string{"bash", "-l"}
+			inner = program.NewEnvironment(c.Env.Host, c.Env.Machine)
 		case option == "-s":
 			opens = true
 		case option == "-u" && len(args) > 1 && args[1] == "root":

@@ -35,7 +35,11 @@ func (c *Cluster) Complete(kubeadm *api.Release) {
 	}
 	fill(&c.CertificatesDir, "/etc/kubernetes/pki")
 	fill(&c.ClusterName, "kubernetes")
-	fill(&c.ImageRepository, map[bool]string{true: "registry.k8s.io", false: "k8s.gcr.io"}[kubeadm.Minor >= 25])
+	registry := "k8s.gcr.io"
+	if kubeadm.Minor >= 25 {
+		registry = "registry.k8s.io"
+	}
+	fill(&c.ImageRepository, registry)
 	fill(&c.Networking.DNSDomain, "cluster.local")
 	fill(&c.Networking.ServiceSubnet, "10.96.0.0/12")
 	if c.Etcd.External == nil {

@@ -88,9 +88,14 @@ func certificates() []hostPath {
 func (n *Node) apiServer() *StaticPod {
 	c, volumes := n.Cluster, certificates()
 	servers := []string{ClientURL("127.0.0.1")}
-	ca, cert, key := pki.Dir+"etcd/ca.crt", pki.Dir+"apiserver-etcd-client.crt", pki.Dir+"apiserver-etcd-client.key"
+	ca := pki.Dir + "etcd/ca.crt"
+	cert := pki.Dir + "apiserver-etcd-client.crt"
+	key := pki.Dir + "apiserver-etcd-client.key"
 	if c.Etcd.External != nil {
-		servers, ca, cert, key = nil, external(c, "caFile"), external(c, "certFile"), external(c, "keyFile")
+		servers = nil
+		ca = external(c, "caFile")
+		cert = external(c, "certFile")
+		key = external(c, "keyFile")
 		endpoints, _ := c.Etcd.External["endpoints"].([]any)
 		for _, endpoint := range endpoints {
 			servers = append(servers, fmt.Sprint(endpoint))

@@ -167,11 +167,15 @@ func Truncate(subsets []corev1.EndpointSubset) bool {
 	if ready+notReady <= maxCapacity {
 		return false
 	}
-	room, total, of := maxCapacity-ready, notReady, func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
+	room := maxCapacity - ready
+	total := notReady
+	of := func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
 		return &s.NotReadyAddresses
 	}
 	if ready > maxCapacity {
-		room, total, of = maxCapacity, ready, func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
+		room = maxCapacity
+		total = ready
+		of = func(s *corev1.EndpointSubset) *[]corev1.EndpointAddress {
 			s.NotReadyAddresses = nil
 			return &s.Addresses
 		}

@@ -85,7 +85,9 @@ func sizes(list []*discoveryv1.EndpointSlice) (sizes []int) {
 // New endpoints go into slices that change anyway, then into the one that they fill best, and only then into new ones;
 // slices are not evened out when endpoints leave.
 func TestAsFewSlicesAsPossibleChange(t *testing.T) {
-	r, service, next := reconciler(36, 100), testService(intstr.FromInt32(80)), 0
+	r := reconciler(36, 100)
+	service := testService(intstr.FromInt32(80))
+	next := 0
 	step := func(existing []*discoveryv1.EndpointSlice, list []*corev1.Pod) ([]*discoveryv1.EndpointSlice, Change) {
 		c, err := r.Reconcile(service, Pods{List: list}, existing)
 		require.NoError(t, err)
@@ -158,7 +160,9 @@ func TestEndpointsAreTruncated(t *testing.T) {
 // To look at what has changed alone comes to the same as to look at all pods.
 func TestChangesAloneLeadToTheSameEndpoints(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, service, next := reconciler(36, 3), testService(intstr.FromString("http")), 0
+		r := reconciler(36, 3)
+		service := testService(intstr.FromString("http"))
+		next := 0
 		all := map[string]*corev1.Pod{}
 		var slicesNow []*discoveryv1.EndpointSlice
 		var subsets []corev1.EndpointSubset

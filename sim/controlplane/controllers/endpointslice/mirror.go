@@ -88,7 +88,8 @@ func mirror(endpoints *corev1.Endpoints, controller string, limit int) (wanted [
 			if !made {
 				slice := newMirror(endpoints, subset, controller, kind)
 				key := mirrorKey(slice)
-				if at = slices.IndexFunc(wanted, func(w mirrored) bool { return w.key == key }); at < 0 {
+				at = slices.IndexFunc(wanted, func(w mirrored) bool { return w.key == key })
+				if at < 0 {
 					at = len(wanted)
 					wanted = append(wanted, mirrored{key, slice})
 				}

@@ -94,7 +94,9 @@ func (c *Cache) refresh() {
 	if !c.stale {
 		return
 	}
-	c.stale, c.withAffinity, c.withAnti = false, nil, nil
+	c.stale = false
+	c.withAffinity = nil
+	c.withAnti = nil
 	for _, info := range c.list {
 		if len(info.PodsWithAffinity) > 0 {
 			c.withAffinity = append(c.withAffinity, info)
@@ -109,7 +111,9 @@ func (c *Cache) refresh() {
 func (c *Cache) arrange() {
 	names := c.tree.list()
 	infos := make([]fwk.NodeInfo, len(names))
-	c.moved, c.stale, c.list = false, true, make([]*fwk.NodeInfo, len(names))
+	c.moved = false
+	c.stale = true
+	c.list = make([]*fwk.NodeInfo, len(names))
 	for i, name := range names {
 		info := &infos[i]
 		*info = *c.nodes[name]
@@ -147,7 +151,8 @@ func (c *Cache) RemoveNode(node *corev1.Node) {
 
 func (c *Cache) countImages(info *fwk.NodeInfo, n int) {
 	for name := range info.Images { // any order: each counts for itself
-		if c.images[name] += n; c.images[name] == 0 {
+		c.images[name] += n
+		if c.images[name] == 0 {
 			delete(c.images, name)
 		}
 	}

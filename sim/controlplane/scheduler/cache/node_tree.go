@@ -50,7 +50,8 @@ func (t *nodeTree) remove(node *corev1.Node) {
 		return
 	}
 	t.count--
-	if t.nodes[zone] = slices.Delete(t.nodes[zone], i, i+1); len(t.nodes[zone]) > 0 {
+	t.nodes[zone] = slices.Delete(t.nodes[zone], i, i+1)
+	if len(t.nodes[zone]) > 0 {
 		return
 	}
 	delete(t.nodes, zone)

@@ -34,7 +34,9 @@ func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *f
 	has, used := &node.Allocatable, &node.Requested
 	cpu, memory := pod.Requests.MilliCPU, pod.Requests.Memory
 	if pl.features.BalancedDefaults {
-		used, cpu, memory = &node.NonZeroRequested, pod.NonZero.MilliCPU, pod.NonZero.Memory
+		used = &node.NonZeroRequested
+		cpu = pod.NonZero.MilliCPU
+		memory = pod.NonZero.Memory
 	}
 	if pl.features.BalancedDistance {
 		c, m := share(used.MilliCPU+cpu, has.MilliCPU), share(used.Memory+memory, has.Memory)

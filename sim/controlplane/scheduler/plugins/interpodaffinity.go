@@ -59,7 +59,8 @@ func (m termCounts) add(node *fwk.NodeInfo, key string, n int64) {
 		return
 	}
 	pair := topologyPair{key, value}
-	if m[pair] += n; m[pair] == 0 {
+	m[pair] += n
+	if m[pair] == 0 {
 		delete(m, pair)
 	}
 }
@@ -83,7 +84,9 @@ type affinityFilterState struct {
 // Clone implements fwk.StateData.
 func (s *affinityFilterState) Clone() fwk.StateData {
 	c := *s
-	c.refusing, c.wanted, c.unwanted = s.refusing.clone(), s.wanted.clone(), s.unwanted.clone()
+	c.refusing = s.refusing.clone()
+	c.wanted = s.wanted.clone()
+	c.unwanted = s.unwanted.clone()
 	return &c
 }
 

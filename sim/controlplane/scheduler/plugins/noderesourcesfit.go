@@ -77,7 +77,9 @@ func (pl *Fit) status(missing lack, scalars []string) *fwk.Status {
 
 // lacks returns what the node has too little of for the pod, extended resources by name.
 func lacks(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing lack, scalars []string) {
-	request, has, used := &pod.Requests, &node.Allocatable, &node.Requested
+	request := &pod.Requests
+	has := &node.Allocatable
+	used := &node.Requested
 	if node.IsFull() {
 		missing |= lackPods
 	}
@@ -113,7 +115,9 @@ func (pl *Fit) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) in
 }
 
 func (pl *Fit) free(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	has, used, request := &node.Allocatable, &node.NonZeroRequested, &pod.NonZero
+	has := &node.Allocatable
+	used := &node.NonZeroRequested
+	request := &pod.NonZero
 	score, weights := int64(0), int64(0)
 	if has.MilliCPU > 0 {
 		score, weights = score+pl.freeShare(used.MilliCPU+request.MilliCPU, has.MilliCPU), weights+1

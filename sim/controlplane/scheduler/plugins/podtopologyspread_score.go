@@ -164,7 +164,9 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 		half = 1 << 31
 	}
 	for i := range s.constraints {
-		domains, counts, table := s.domains[i], s.counts[i], s.tables[i]
+		domains := s.domains[i]
+		counts := s.counts[i]
+		table := s.tables[i]
 		weight, skew := s.weights[i], uint64(s.constraints[i].maxSkew-1)<<32
 		if pl.features.SpreadByShare { // every pod counts for one, whatever the number of domains
 			weight, skew = 1<<32, 0
@@ -195,10 +197,14 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 // NormalizeScore turns the scores round: the fewer, the better; ignored nodes get nothing.
 func (pl *PodTopologySpread) NormalizeScore(state *fwk.CycleState, nodes []*fwk.NodeInfo, scores []int64) {
 	s := state.Read(fwk.PodTopologySpreadScore).(*spreadScoreState)
-	lowest, highest, total := int64(math.MaxInt64), int64(0), int64(0)
+	lowest := int64(math.MaxInt64)
+	highest := int64(0)
+	total := int64(0)
 	for i, score := range scores {
 		if s.ignored == nil || !s.ignored[nodes[i]] {
-			lowest, highest, total = min(lowest, score), max(highest, score), total+score
+			lowest = min(lowest, score)
+			highest = max(highest, score)
+			total = total + score
 		}
 	}
 	if pl.features.SpreadByShare {

@@ -48,7 +48,10 @@ func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	}
 	switch {
 	case f.GeneralPredicates:
-		name.NoFilter, ports.NoFilter, labels.NoFilter, resources.NoFilter = true, true, true, true
+		name.NoFilter = true
+		ports.NoFilter = true
+		labels.NoFilter = true
+		resources.NoFilter = true
 		general := fwk.WeightedPlugin{Plugin: &GeneralPredicates{fit, affinity}}
 		plugins = append(plugins, general, resources, name, ports, labels, taints, volumes, near)
 	case w.PodTopologySpread == 0:

@@ -82,7 +82,9 @@ func (pl *SelectorSpread) NormalizeScore(_ *fwk.CycleState, nodes []*fwk.NodeInf
 		z.region, z.name = node.Node().Labels[corev1.LabelTopologyRegion], node.Node().Labels[corev1.LabelTopologyZone]
 		return z, z != zone{}
 	}
-	most, mostInZone, counts := int64(0), int64(0), map[zone]int64{}
+	most := int64(0)
+	mostInZone := int64(0)
+	counts := map[zone]int64{}
 	for i, n := range scores {
 		most = max(most, n)
 		if z, has := zoneOf(nodes[i]); has {

@@ -232,7 +232,11 @@ func TestInterPodAffinityFilter(t *testing.T) {
 			}
 			assert.Equal(t, tc.fits, b.fits(tc.pod))
 			if tc.why != "" {
-				reasons, _ := b.filter(tc.pod, map[bool]string{true: "b1", false: "a1"}[tc.fits != ""])
+				nodeName := "a1"
+				if tc.fits != "" {
+					nodeName = "b1"
+				}
+				reasons, _ := b.filter(tc.pod, nodeName)
 				assert.Equal(t, []string{tc.why}, reasons)
 			}
 		})

@@ -126,7 +126,10 @@ func (q *PriorityQueue) requeue(info *QueuedPodInfo) {
 }
 
 func (q *PriorityQueue) explain(info *QueuedPodInfo, cause sim.EventID) {
-	info.Cause, info.Since, info.Wait, info.Setting = cause, 0, 0, ""
+	info.Cause = cause
+	info.Since = 0
+	info.Wait = 0
+	info.Setting = ""
 }
 
 // Run starts the timers. Upstream polls: each second for pods whose back-off is over, every 30 s for pods that have
@@ -252,7 +255,9 @@ func (q *PriorityQueue) flushUnschedulablePodsLeftover() {
 			continue
 		}
 		q.explain(info, info.Failed)
-		info.Since, info.Wait, info.Setting = info.Failed, now.Sub(info.Timestamp), "pod-max-in-unschedulable-pods-duration"
+		info.Since = info.Failed
+		info.Wait = now.Sub(info.Timestamp)
+		info.Setting = "pod-max-in-unschedulable-pods-duration"
 		q.take(info)
 		q.requeue(info)
 	}

@@ -209,7 +209,8 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 
 // Done ends the flight of a pod that does not come back.
 func (q *PriorityQueue) Done(uid types.UID) {
-	if delete(q.inFlight, uid); len(q.inFlight) == 0 {
+	delete(q.inFlight, uid)
+	if len(q.inFlight) == 0 {
 		q.missed = q.missed[:0]
 	}
 }

@@ -92,8 +92,11 @@ func (e *endpoint) object() api.Object {
 // defineKind adds the schema of the endpoint's kind, and returns its name.
 func (w *writer) defineKind(e *endpoint) string {
 	var name string
-	stored, obj, version := e.of.Stored, e.object(), e.kind.GroupVersion().String()
-	switch _, e.untyped = obj.(*unstructured.Unstructured); {
+	stored := e.of.Stored
+	obj := e.object()
+	version := e.kind.GroupVersion().String()
+	_, e.untyped = obj.(*unstructured.Unstructured)
+	switch {
 	case stored != nil && stored.Definition != nil && stored.GVK == e.kind:
 		name = w.defineCustom(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
@@ -134,7 +137,9 @@ func (w *writer) addVerbs(e *endpoint, verbs []string) {
 // operationFor returns the operation of a verb, or nil for a watch, which is a parameter of a list.
 func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
 	kind := e.of.Kind
-	what, specified, one := scope+kind+title(e.sub), "the specified "+kind, "a "+kind
+	what := scope + kind + title(e.sub)
+	specified := "the specified " + kind
+	one := "a " + kind
 	if strings.Contains("AEIOU", kind[:1]) {
 		one = "an " + kind
 	}
@@ -168,7 +173,9 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 		o := &operation{"delete", string(verb), "delete%s" + what, "delete " + one, options, w.define(options),
 			w.define(reflect.TypeFor[metav1.Status]()), []string{"202"}}
 		if verb == api.DeleteCollection {
-			o.id, o.description, o.alsoStatuses = "delete%sCollection"+what, "delete collection of "+kind, nil
+			o.id = "delete%sCollection" + what
+			o.description = "delete collection of " + kind
+			o.alsoStatuses = nil
 		}
 		return o
 	}
@@ -327,7 +334,9 @@ func (w *writer) operation(e *endpoint, o *operation) object {
 		op["parameters"] = parameters
 	}
 	if w.v2 {
-		op["consumes"], op["produces"], op["schemes"] = takes, gives, []string{"https"}
+		op["consumes"] = takes
+		op["produces"] = gives
+		op["schemes"] = []string{"https"}
 	}
 	return op
 }

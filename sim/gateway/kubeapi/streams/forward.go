@@ -77,7 +77,8 @@ func (s *Stream) portForward() error {
 	for {
 		switch message := s.receive().(type) {
 		case kubelet.Forwarded:
-			if f.owed--; f.owed == 0 {
+			f.owed--
+			if f.owed == 0 {
 				s.Call.Waits = gateway.ForNothing
 			}
 			f.connections[spdy.StreamId(message.Connection)].answer.Resolve(message.Page, message.Err)
@@ -101,7 +102,8 @@ func (f *forwarder) read() error {
 		f.connect(&forwarded{data: a.stream, complaints: f.complaints[id], port: port})
 		delete(f.complaints, id)
 	case c != nil:
-		if _, _ = c.received.Write(a.data); a.ends { // it has a reader
+		_, _ = c.received.Write(a.data)
+		if a.ends { // it has a reader
 			c.received.End()
 		}
 	}
@@ -166,7 +168,8 @@ func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 	if err != nil {
 		f.write(c.complaints, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
 	}
-	if delete(f.connections, c.data); f.mux != nil {
+	delete(f.connections, c.data)
+	if f.mux != nil {
 		f.mux.finish(c.data, c.complaints)
 	} else if len(f.connections) == 0 { // a channel cannot be closed by itself
 		f.channels.close()

@@ -151,7 +151,8 @@ func (s *Stream) logOptions() (url.Values, error) {
 		if err != nil {
 			return nil, apierrors.NewBadRequest(err.Error())
 		}
-		if options.Set(o.name, fmt.Sprint(n)); n < o.least {
+		options.Set(o.name, fmt.Sprint(n))
+		if n < o.least {
 			wrong = append(wrong, field.Invalid(field.NewPath(o.name), n, o.rule))
 		}
 	}
@@ -159,7 +160,8 @@ func (s *Stream) logOptions() (url.Values, error) {
 		if _, err := time.Parse(time.RFC3339, since); err != nil {
 			return nil, apierrors.NewBadRequest(err.Error())
 		}
-		if options.Set("sinceTime", since); options.Has("sinceSeconds") {
+		options.Set("sinceTime", since)
+		if options.Has("sinceSeconds") {
 			wrong = append(wrong, field.Forbidden(field.NewPath(""),
 				"at most one of `sinceTime` or `sinceSeconds` may be specified"))
 		}
@@ -181,7 +183,8 @@ type socket struct {
 func (s *socket) Read(b []byte) (int, error) {
 	for s.unread == "" {
 		var more bool
-		if s.unread, more = s.call.Next(s.reader); !more {
+		s.unread, more = s.call.Next(s.reader)
+		if !more {
 			return 0, io.EOF
 		}
 	}

@@ -43,7 +43,9 @@ func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
 	case strings.EqualFold(upgrade, "websocket"):
 		const salt = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" // RFC 6455, section 1.3
 		sum := sha1.Sum([]byte(asked.Get("Sec-Websocket-Key") + salt))
-		h.webSocket, name, supported = true, "Sec-Websocket-Protocol", ofWebSocket
+		h.webSocket = true
+		name = "Sec-Websocket-Protocol"
+		supported = ofWebSocket
 		h.header["Upgrade"] = []string{"websocket"}
 		h.header["Sec-Websocket-Accept"] = []string{base64.StdEncoding.EncodeToString(sum[:])}
 	case strings.EqualFold(upgrade, spdyVersion):
@@ -114,7 +116,11 @@ func (f *Feed) Begin(left func(error)) {
 
 // Send sends one message.
 func (f *Feed) Send(data []byte, text bool) {
-	f.socket.send(map[bool]byte{true: opText, false: opBinary}[text], data)
+	var opcode byte = opBinary
+	if text {
+		opcode = opText
+	}
+	f.socket.send(opcode, data)
 }
 
 // Close ends the WebSocket, if it has begun.

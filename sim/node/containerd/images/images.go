@@ -135,7 +135,8 @@ func Find(reference string, argv []string) Image {
 		name = rest
 	}
 	i.Repository = strings.TrimPrefix(strings.TrimPrefix(name, "docker/"), "library/")
-	if i.Entry = table[i.Repository]; i.Entry == nil {
+	i.Entry = table[i.Repository]
+	if i.Entry == nil {
 		i.Entry = table["*/"+path.Base(name)]
 	}
 	for _, word := range argv {

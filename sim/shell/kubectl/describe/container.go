@@ -11,7 +11,9 @@ import (
 
 // containers writes those of a pod, or of a template, which has no statuses: pod is nil.
 func (p *page) containers(title string, list []corev1.Container, pod *corev1.Pod) {
-	indent, nameIndent, none := "  ", " ", ""
+	indent := "  "
+	nameIndent := " "
+	none := ""
 	var statuses []corev1.ContainerStatus
 	if pod != nil {
 		indent, nameIndent = "", ""
@@ -182,12 +184,18 @@ func (p *page) environment(c *corev1.Container, pod *corev1.Pod) {
 		p.put(2, "Environment Variables from:\n")
 	}
 	for _, from := range c.EnvFrom {
-		kind, name, optional := "", "", false
+		kind := ""
+		name := ""
+		optional := false
 		switch {
 		case from.ConfigMapRef != nil:
-			kind, name, optional = "ConfigMap", from.ConfigMapRef.Name, isTrue(from.ConfigMapRef.Optional)
+			kind = "ConfigMap"
+			name = from.ConfigMapRef.Name
+			optional = isTrue(from.ConfigMapRef.Optional)
 		case from.SecretRef != nil:
-			kind, name, optional = "Secret", from.SecretRef.Name, isTrue(from.SecretRef.Optional)
+			kind = "Secret"
+			name = from.SecretRef.Name
+			optional = isTrue(from.SecretRef.Optional)
 		}
 		if from.Prefix != "" {
 			kind += " with prefix '" + from.Prefix + "'"

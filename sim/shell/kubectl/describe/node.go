@@ -192,7 +192,9 @@ func raise(to, least corev1.ResourceList) {
 // total is what a pod asks for: its containers together, or an init container with the sidecars before it, if that is
 // more (component-helpers resource/helpers.go).
 func total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
-	sum, sidecars, first := corev1.ResourceList{}, corev1.ResourceList{}, corev1.ResourceList{}
+	sum := corev1.ResourceList{}
+	sidecars := corev1.ResourceList{}
+	first := corev1.ResourceList{}
 	for i := range spec.Containers {
 		add(sum, of(&spec.Containers[i].Resources))
 	}

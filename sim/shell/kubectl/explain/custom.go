@@ -24,7 +24,8 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	writeHead(w, e.GVK)
 	at := root
 	for i, name := range path {
-		if at = itemOf(at).Properties[name]; at == nil {
+		at = itemOf(at).Properties[name]
+		if at == nil {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
 		}
 		if i == len(path)-1 {

@@ -41,7 +41,8 @@ func (e *Explanation) Field(object any, path []string) error {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
 		}
 		found := list[at]
-		if t = found.Type; i == len(path)-1 {
+		t = found.Type
+		if i == len(path)-1 {
 			writeField(w, name, typeName(t), found.Values)
 			description = found.Description + "\n"
 			if own := docOf(element(t))[""]; own != "" {

@@ -50,7 +50,8 @@ func parsed(text string) (*template.Template, error) {
 			return string(b), nil
 		},
 		"round": func() (string, error) {
-			if rounds++; rounds > mostRounds {
+			rounds++
+			if rounds > mostRounds {
 				return "", errEndless
 			}
 			return "", nil
@@ -125,7 +126,8 @@ type limited struct {
 
 // Write implements io.Writer.
 func (l *limited) Write(b []byte) (int, error) {
-	if l.written += len(b); l.written > mostOutput {
+	l.written += len(b)
+	if l.written > mostOutput {
 		return 0, errEndless
 	}
 	return l.to.Write(b)

@@ -50,7 +50,8 @@ func (f *Format) Printer() (Printer, error) {
 		template = f.Template
 	}
 	printer := &whole{managed: f.ShowManagedFields}
-	switch name = strings.ToLower(name); name {
+	name = strings.ToLower(name)
+	switch name {
 	case "jsonpath", "jsonpath-file", "jsonpath-as-json", "go-template", "go-template-file", "template", "templatefile":
 		return f.templated(name, template)
 	case "json":

@@ -24,7 +24,9 @@ func Order(objects []map[string]any, path string) ([]int, error) {
 		return nil, fmt.Errorf("sorting error: %v", err)
 	}
 	parsed.AllowMissingKeys(true)
-	order, values, found := make([]int, len(objects)), make([]reflect.Value, len(objects)), false
+	order := make([]int, len(objects))
+	values := make([]reflect.Value, len(objects))
+	found := false
 	for i, obj := range objects {
 		order[i] = i
 		results, err := parsed.FindResults(obj)

@@ -31,7 +31,11 @@ func main() {
 		if stage == "" {
 			stage = "stable"
 		}
-		facts["gate "+string(name)] = stage + map[bool]string{true: ", on", false: ", off"}[gate.Default]
+		state := "off"
+		if gate.Default {
+			state = "on"
+		}
+		facts["gate "+string(name)] = stage + ", " + state
 	}
 	err := json.NewEncoder(os.Stdout).Encode(map[string]any{"Facts": facts, "Kubelet": readKubelet()})
 	if err != nil {
