@@ -249,18 +249,18 @@ func (w *world) Inspect(name string) truth.Machine {
 	if h == nil || h == w.cluster.examiner {
 		return truth.Machine{}
 	}
-	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Wrong: h.machine.Wrong()}
+	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: h.machine.Faults()}
 	switch {
 	case m.Up && !h.machine.Booted():
-		m.Wrong = append(m.Wrong, "booting")
+		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultBooting})
 	case m.Up && h.machine.Stopping():
-		m.Wrong = append(m.Wrong, "shutting down")
+		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultShuttingDown})
 	}
 	for _, service := range h.init.Missing() {
-		m.Wrong = append(m.Wrong, "stopped "+service)
+		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultServiceStopped, Process: service})
 	}
 	if h.expired {
-		m.Wrong = append(m.Wrong, "expired certificate")
+		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultCertificateExpired})
 	}
 	m.Addresses, _ = h.machine.Addresses()
 	m.Releases = h.releases()

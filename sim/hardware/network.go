@@ -1,8 +1,6 @@
 package hardware
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"ksim/sim"
@@ -245,72 +243,4 @@ func (m *Machine) Impaired() bool {
 		}
 	}
 	return false
-}
-
-// Wrong lists, for observers, the faults that a machine has now, of its network, disk, clock and processes. Each begins
-// with two words that say it alone: cut off from cp-2, cp-3.
-func (m *Machine) Wrong() []string {
-	var all []string
-	if m.frozen {
-		all = append(all, "stands still")
-	}
-	for _, p := range m.processes {
-		if p.stopped {
-			all = append(all, "paused "+p.Name)
-		}
-	}
-	all = append(all, m.dc.net.wrong(m)...)
-	if m.disk.full {
-		all = append(all, "full disk")
-	}
-	if m.disk.slowTail != nil {
-		all = append(all, fmt.Sprintf("slow disk: %s each fsync, often more", m.disk.slow))
-	} else if m.disk.slow > 0 {
-		all = append(all, fmt.Sprintf("slow disk: %s each fsync", m.disk.slow))
-	}
-	if skew := m.clock.skew; skew.Abs() >= time.Second {
-		all = append(all, fmt.Sprintf("wrong clock: %+d s", int(skew.Seconds())))
-	}
-	return all
-}
-
-// wrong lists the faults between a machine and others.
-func (n *network) wrong(m *Machine) []string {
-	switch {
-	case m.isolated:
-		return []string{"cut off from every machine"}
-	case n.cuts == 0 && len(n.faults) == 0:
-		return nil
-	}
-	var all, cut, deaf, mute []string
-	for _, other := range n.dc.machines {
-		if other == m || other.isolated { // that is the other one's fault
-			continue
-		}
-		there, back := n.cut(m, other), n.cut(other, m)
-		switch {
-		case there && back:
-			cut = append(cut, other.Name)
-		case there:
-			mute = append(mute, other.Name)
-		case back:
-			deaf = append(deaf, other.Name)
-		}
-		f := n.fault(m, other)
-		if f != nil && f.lossPerMillion > 0 {
-			all = append(all, fmt.Sprintf("lossy link to %s: %d %%", other.Name, f.lossPerMillion/10_000))
-		}
-		if f != nil && f.slow > 0 {
-			all = append(all, fmt.Sprintf("slow link to %s: %s more", other.Name, f.slow))
-		}
-	}
-	for _, list := range []struct {
-		what  string
-		names []string
-	}{{"hears nothing from ", deaf}, {"sends nothing to ", mute}, {"cut off from ", cut}} {
-		if len(list.names) > 0 {
-			all = append([]string{list.what + strings.Join(list.names, ", ")}, all...)
-		}
-	}
-	return all
 }

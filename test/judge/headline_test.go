@@ -188,7 +188,7 @@ var effectClaims = []claim{
 		m.lasts(func(s *state) bool { return s.ready(namesIn(words[0])[0]) != "True" })
 		return m.only(words[0], "NotReady", func(s *state, name string) bool {
 			m := s.machines[name] // what is wrong with that is said instead
-			return s.node(name) != nil && s.ready(name) != "True" && m.Up && len(m.Wrong) == 0
+			return s.node(name) != nil && s.ready(name) != "True" && m.Up && len(m.Faults) == 0
 		})
 	}},
 	{oneForm + ` has (\d+) of (\d+) pods`, func(m *instant, words []string) string {

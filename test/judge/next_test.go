@@ -319,6 +319,6 @@ func (m *instant) several(said string, is func(*state, string) bool) string {
 
 // failsChecks reports whether a load balancer's checks of an API server can fail. They have no credentials.
 func (m *instant) failsChecks(s *state, name string) bool {
-	return !s.api[name] || len(s.machines[name].Wrong) > 0 || s.slow() ||
+	return !s.api[name] || len(s.machines[name].Faults) > 0 || s.slow() ||
 		slices.Contains(m.scenario.Spec.Flags["kube-apiserver"], spec.Flag{Name: "anonymous-auth", Value: "false"})
 }

@@ -11,11 +11,13 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
 // witness is a run of the same scenario with the same seed as the one that the cockpit shows. It notes the true state
@@ -299,16 +301,18 @@ func (s *state) workloadOf(p *corev1.Pod) string {
 	return owner.Name
 }
 
-// has reports whether a machine has a fault that begins so.
+// has reports whether a machine has a fault whose label has the given prefix.
 func (s *state) has(machine, fault string) bool {
 	fault = strings.NewReplacer("paused machine", "stands still").Replace(fault)
-	return slices.ContainsFunc(s.machines[machine].Wrong, func(w string) bool { return strings.HasPrefix(w, fault) })
+	return slices.ContainsFunc(s.machines[machine].Faults, func(f hardware.Fault) bool {
+		return strings.HasPrefix(story.FaultLabel(f), fault)
+	})
 }
 
 // troubled reports whether something is wrong with a node or its machine.
 func (s *state) troubled(node string) bool {
 	m := s.machines[node]
-	return node != "" && (!m.Up || len(m.Wrong) > 0 || s.ready(node) != "True")
+	return node != "" && (!m.Up || len(m.Faults) > 0 || s.ready(node) != "True")
 }
 
 // works reports whether the API takes writes.
@@ -388,8 +392,8 @@ func (j *judge) troubles(at time.Duration) []string {
 		if !m.Up {
 			all = append(all, name+" is off")
 		}
-		for _, wrong := range m.Wrong {
-			all = append(all, name+": "+wrong)
+		for _, fault := range m.Faults {
+			all = append(all, name+": "+story.FaultLabel(fault))
 		}
 		for _, process := range []string{"kubelet", "containerd"} {
 			if s.node(name) != nil && m.Up && !slices.Contains(m.Processes, process) {

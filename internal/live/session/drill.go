@@ -60,10 +60,12 @@ func (d *Drill) redact(run *story.Run) {
 	if d.Result != nil {
 		return
 	}
-	run.Changes = slices.DeleteFunc(slices.Clone(run.Changes), func(c story.Change) bool { return c.What == "fault" })
+	run.Changes = slices.DeleteFunc(slices.Clone(run.Changes), func(c story.Change) bool {
+		return c.Kind == story.FaultChange
+	})
 	for i := range run.Changes {
-		if c := &run.Changes[i]; c.What == "leader" && c.Name != "etcd" {
-			c.State = story.Unknown
+		if c := &run.Changes[i]; c.Kind == story.LeaderChange && c.Name != "etcd" {
+			c.Leaders = []string{story.Unknown}
 		}
 	}
 	for i := range run.Traffic {

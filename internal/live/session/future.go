@@ -1,24 +1,13 @@
 package session
 
 import (
-	_ "embed"
 	"iter"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	template "github.com/DataDog/datadog-agent/pkg/template/text"
-
-	appsv1 "k8s.io/api/apps/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
-
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
-	"ksim/sim/api"
 )
 
 // horizons are how far the future is played in turn. In the first minute a lost node becomes NotReady; seven minutes
@@ -139,14 +128,14 @@ func (s *Session) drop() {
 
 // Advice is the command after which all is well soonest, found by trying.
 type Advice struct {
-	Cure
+	Repair
 	Part  string        // of the trouble that ends, as a sentence says it; "": all does
 	After time.Duration // how long after the command; 0 for a part that is as it should be already
 }
 
 // trial is how a run went on after a command, or without one.
 type trial struct {
-	Cure
+	Repair
 	*story.Recovery
 }
 
@@ -161,7 +150,7 @@ func (s *Session) timely() bool {
 	return len(run.Trace) == 0 || run.Trace[len(run.Trace)-1].T <= run.Start.Add(s.advised)
 }
 
-// advise tries the commands that come into question, one after another, and keeps the best. It gives none in a drill.
+// advise tries each candidate repair in a run of its own, and keeps the best. It gives no advice in a drill.
 func (s *Session) advise() {
 	s.advised, s.Advice = s.Now(), nil
 	if s.Drill != nil || s.large() || s.future == nil || s.future.seen == nil {
@@ -173,8 +162,8 @@ func (s *Session) advise() {
 		return
 	}
 	best, least := without, s.begins()
-	for _, c := range s.Run.cures() {
-		t := s.try(c, now, max(least, now), max(most, least-now))
+	for _, repair := range s.Run.repairs() {
+		t := s.try(repair, now, max(least, now), max(most, least-now))
 		if slices.Compare(t.rank(), best.rank()) >= 0 {
 			continue
 		}
@@ -197,15 +186,15 @@ func (s *Session) begins() (last time.Duration) {
 }
 
 // try plays on with a command, until all is well after that moment, or no longer than most.
-func (s *Session) try(c Cure, now, least, most time.Duration) *trial {
+func (s *Session) try(repair Repair, now, least, most time.Duration) *trial {
 	r := s.play(nil, s.Acts, now)
 	defer r.close()
-	r.types(c.Command)
+	r.types(repair.Command)
 	const step = 20 * time.Second // chosen: a look costs as much as a few seconds of a small cluster
 	for to := max(now+step, least); ; to += step {
 		r.Advance(min(to, now+most), never)
 		seen := r.Report()
-		t := &trial{c, story.Recovered(seen)}
+		t := &trial{repair, story.Recovered(seen)}
 		runs := func(s runner.StepResult) bool { return s.Ended == 0 } // a script may go on to the next machine
 		well := t.All != story.Never && !slices.ContainsFunc(seen.Steps, runs)
 		if well || to >= now+most {
@@ -217,14 +206,26 @@ func (s *Session) try(c Cure, now, least, most time.Duration) *trial {
 	}
 }
 
-// rank is smaller for a better trial: first for users, then for applications, then for everything. Of equals, the one
-// that gives up less is better, and no command is better than one.
+// rank orders trials; a lexicographically smaller rank is better. Users count first, then applications, then the rest.
+// Among equals the cheaper repair wins, and then the shorter command, so that doing nothing beats a useless repair.
 func (t *trial) rank() []int {
-	const same = 5 * time.Second   // chosen: chance alone makes such differences
-	const price = 30 * time.Second // chosen: for less, nobody gives up anything
-	never := map[bool]int{true: 1}[t.Users == story.Never]
-	return []int{never, len(t.Left), int(t.Users / same), int(t.Applications/same) + t.costs*int(price/same),
-		int(t.All / same), t.costs, len(t.Command)}
+	// A heuristic: chance alone makes differences of this size.
+	const resolution = 5 * time.Second
+	// A heuristic: each level of cost must bring the applications back this much sooner.
+	const costPenalty = 30 * time.Second
+	usersNeverRecover := 0
+	if t.Users == story.Never {
+		usersNeverRecover = 1
+	}
+	return []int{
+		usersNeverRecover,
+		len(t.Left),
+		int(t.Users / resolution),
+		int(t.Applications/resolution) + int(t.cost)*int(costPenalty/resolution),
+		int(t.All / resolution),
+		int(t.cost),
+		len(t.Command),
+	}
 }
 
 // advice returns what is better after a command than without it; nil: nothing is.
@@ -235,7 +236,7 @@ func (t *trial) advice(without *trial, now time.Duration) (a *Advice) {
 	}{{"", t.All, story.Never}, {"requests succeed", t.Users, without.Users},
 		{"the pods are back", t.Applications, without.Applications}} {
 		if ends.after != story.Never && ends.without == story.Never && (a == nil || a.After == 0 && a.Part != "") {
-			a = &Advice{t.Cure, ends.part, max(ends.after-now, 0)}
+			a = &Advice{t.Repair, ends.part, max(ends.after-now, 0)}
 		}
 	}
 	return a
@@ -243,50 +244,3 @@ func (t *trial) advice(without *trial, now time.Duration) (a *Advice) {
 
 // In is the flag of kubectl for a namespace, with a space before it.
 func In(namespace string) string { return strings.TrimSuffix(" -n "+namespace, " -n default") }
-
-// Cure is a command that may mend the cluster. Of several that help equally, the one that costs least is best.
-type Cure struct {
-	Command string
-	Says    string // what a long command does; "": the command says it
-	costs   int    // see cures.txt
-}
-
-//go:embed cures.txt
-var curesText string
-
-// cures lists the commands that come into question as things are.
-func (r *Run) cures() (all []Cure) {
-	w := r.run.Cluster.World()
-	words := template.FuncMap{"in": In, "ready": story.Readiness, "words": strings.Fields,
-		"has": slices.Contains[[]string], "machines": w.Machines, "inspect": w.Inspect, "etcd": w.Etcd,
-		"servers": w.APIReady, "leaders": w.Leaders,
-		"match": func(pattern, text string) []string {
-			return regexp.MustCompile(pattern).FindStringSubmatch(strings.TrimSpace(text))
-		},
-		"lacks": func(d *appsv1.Deployment) bool { // pods, or a new version
-			wanted, now := *d.Spec.Replicas, d.Status
-			return now.AvailableReplicas < wanted || now.UpdatedReplicas < wanted || now.Replicas > wanted
-		},
-		"guarded": func(d *appsv1.Deployment) bool { // by a budget that allows no eviction
-			return slices.ContainsFunc(w.Objects(api.PodDisruptionBudgets), func(o api.Object) bool {
-				b := o.(*policyv1.PodDisruptionBudget)
-				pods, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-				return err == nil && b.Status.DisruptionsAllowed == 0 && b.Namespace == d.Namespace &&
-					pods.Matches(labels.Set(d.Spec.Template.Labels))
-			})
-		},
-		"more": func(d *appsv1.Deployment) int32 { return *d.Spec.Replicas + 1 }}
-	var text strings.Builder
-	must(template.Must(template.New("").Funcs(words).Parse(curesText)).Execute(&text, map[string]any{
-		"Spec": r.run.Scenario.Spec, "Steps": r.run.SoFar().Steps, "Nodes": w.Objects(api.Nodes),
-		"Deployments": w.Objects(api.Deployments)}))
-	for line := range strings.Lines(text.String()) {
-		costs, command, found := strings.Cut(strings.TrimSpace(line), " ")
-		command, says, _ := strings.Cut(command, "  # ")
-		if found && !slices.ContainsFunc(all, func(c Cure) bool { return c.Command == command }) {
-			n, _ := strconv.Atoi(costs) // it is a digit
-			all = append(all, Cure{command, says, n})
-		}
-	}
-	return all
-}

@@ -57,7 +57,7 @@ type Options struct {
 type Session struct {
 	*Run
 	Scenario *scenario.Scenario // with the parameters that depend on the seed
-	// Advice is the command that mends what is wrong now; nil: nothing is wrong, nothing that was tried helps, or
+	// Advice is the command that repairs what is wrong now; nil: nothing is wrong, nothing that was tried helps, or
 	// commands are still being tried.
 	Advice  *Advice
 	Current *Try // the try that goes on

@@ -141,19 +141,38 @@ func (f *Film) machines(run *story.Run, at func(sim.Time) float64) {
 		add(m.Name, m.Zone, does)
 	}
 	for _, c := range run.Changes {
-		now := moment{at(c.T), c.State}
-		switch c.What {
-		case "leader":
-			f.Leaders[c.Name] = append(f.Leaders[c.Name], now)
-		case "machine", "cordon", "node":
-			if add(c.Name, "", ""); index[c.Name] < 0 {
-				continue
+		switch c.Kind {
+		case story.LeaderChange:
+			f.Leaders[c.Name] = append(f.Leaders[c.Name], moment{at(c.T), strings.Join(c.Leaders, " ")})
+		case story.PowerChange, story.CordonChange, story.NodeChange:
+			add(c.Name, "", "")
+			if i := index[c.Name]; i >= 0 {
+				f.Machines[i].addState(c.Kind, moment{at(c.T), stateNames[c.State]})
 			}
-			m := &f.Machines[index[c.Name]]
-			states := map[string]*[]moment{"machine": &m.Power, "cordon": &m.Cordon, "node": &m.Ready}[c.What]
-			*states = append(*states, now)
 		}
 	}
+}
+
+func (m *machine) addState(kind story.ChangeKind, state moment) {
+	switch kind {
+	case story.PowerChange:
+		m.Power = append(m.Power, state)
+	case story.CordonChange:
+		m.Cordon = append(m.Cordon, state)
+	case story.NodeChange:
+		m.Ready = append(m.Ready, state)
+	}
+}
+
+// stateNames are the values by which page.js knows the states of machines and nodes.
+var stateNames = map[story.State]string{
+	story.MachineUp:    "up",
+	story.MachineDown:  "down",
+	story.NodeReady:    "True",
+	story.NodeNotReady: "False",
+	story.NodeUnknown:  "Unknown",
+	story.NodeDeleted:  "Deleted",
+	story.NodeCordoned: "cordoned",
 }
 
 // Tell adds the story to the film of a run.

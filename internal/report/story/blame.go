@@ -2,7 +2,6 @@ package story
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,86 +13,116 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
 // This file finds the faults behind an effect. It is not enough that a fault is on the same machine: a wrong clock does
 // not explain a lost quorum. If no fault is known to be the cause, none is named.
 
-// halts matches the faults that stop a whole machine.
-var halts = regexp.MustCompile(`^(off|booting|stands still|cut off from every)`)
-
 // symptom is something on a machine that does not work.
 type symptom struct {
 	machine string
-	program string // the program that must run for it; "": there is none
+	program string // the program that must run for it to work, if any
 	since   sim.Time
-	event   sim.EventID // the event that began it; 0: it is unknown
-	from    string      // a regular expression for other faults that can lead to it; "": there are none
+	event   sim.EventID // the event that began it, or 0 if that is unknown
+	// plausible reports whether a fault can lead to the symptom. It may be nil.
+	plausible func(hardware.Fault) bool
 }
 
-// blame returns the fault that explains a symptom; nil: none does. It takes the first of these:
+// blame returns the fault that explains a symptom, or nil. It takes the first of these:
 //
 //  1. the symptom's program is stopped or paused;
 //  2. the trace leads from the symptom's event to a fault that still lasts;
-//  3. the trace leads to no fault, and the machine has just one older fault that can lead to the symptom;
-//  4. a fault stops the whole machine.
+//  3. the trace leads to no fault, and the machine has exactly one older fault that is a plausible cause;
+//  4. a fault halts the whole machine.
 func (d *diagnosis) blame(s symptom) *Trouble {
-	wrong := d.wrong(s.machine)
-	stops := func(fault string) bool { return fault == "stopped "+s.program || fault == "paused "+s.program }
-	cause := d.fault(s.machine, only(wrong, stops))
-	if act, known := d.origin(s.event); known && isFault(&act) {
-		cause = cmp.Or(cause, d.madeBy(&act))
-	} else if before := d.At("fault", s.machine, s.since).State; before != "" && s.from != "" {
-		can := regexp.MustCompile(s.from)
-		fits := func(fault string) bool { return strings.Contains(before, fault) && can.MatchString(fault) }
-		if older := only(wrong, fits); len(older) == 1 { // of several, any may be the one
-			cause = cmp.Or(cause, d.fault(s.machine, older))
+	current := d.currentFaults(s.machine)
+	stopsProgram := func(f hardware.Fault) bool {
+		return (f.Kind == hardware.FaultServiceStopped || f.Kind == hardware.FaultProcessPaused) && f.Process == s.program
+	}
+	if cause := d.troubleFor(s.machine, only(current, stopsProgram)); cause != nil {
+		return cause
+	}
+
+	var cause *Trouble
+	if origin, known := d.origin(s.event); known && isFault(&origin) {
+		cause = d.injectedBy(&origin)
+	} else if s.plausible != nil {
+		earlier := d.At(FaultChange, s.machine, s.since).Faults
+		candidates := only(current, func(f hardware.Fault) bool { return earlier.Includes(f) && s.plausible(f) })
+		if len(candidates) == 1 {
+			cause = d.troubleFor(s.machine, candidates)
 		}
 	}
-	return cmp.Or(cause, d.fault(s.machine, only(wrong, halts.MatchString)))
+	if cause != nil {
+		return cause
+	}
+	return d.troubleFor(s.machine, only(current, haltsMachine))
 }
 
-// jointly returns the faults behind several symptoms; nil: one of the symptoms has no known cause.
-func jointly(faults []*Trouble) []*Trouble {
-	if slices.Contains(faults, nil) {
+// haltsMachine reports whether a fault keeps everything on a machine from working.
+func haltsMachine(f hardware.Fault) bool {
+	switch f.Kind {
+	case hardware.FaultPoweredOff, hardware.FaultBooting, hardware.FaultMachinePaused, hardware.FaultIsolated:
+		return true
+	}
+	return false
+}
+
+// ofKind returns a predicate that accepts faults of the given kinds.
+func ofKind(kinds ...hardware.FaultKind) func(hardware.Fault) bool {
+	return func(f hardware.Fault) bool { return slices.Contains(kinds, f.Kind) }
+}
+
+// allOrNone returns the causes of several symptoms, or nil if the cause of any of them is unknown.
+func allOrNone(causes []*Trouble) []*Trouble {
+	if slices.Contains(causes, nil) {
 		return nil
 	}
-	return faults
+	return causes
 }
 
-// fault returns the trouble that tells of one of some faults of a machine; nil: there is none.
-func (d *diagnosis) fault(machine string, faults []string) *Trouble {
-	return firstOf(d.faults, func(t *Trouble) bool {
-		return slices.ContainsFunc(faults, func(f string) bool { return kindOf(f) == t.Fault }) &&
-			slices.Contains(t.Hosts, machine)
+// findFault returns the first diagnosed fault on a machine that matches, or nil.
+func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool) *Trouble {
+	for _, t := range d.faults {
+		if slices.Contains(t.Hosts, machine) && matches(t.Fault) {
+			return t
+		}
+	}
+	return nil
+}
+
+// troubleFor returns the first Trouble that reports one of the given faults of a machine, or nil.
+func (d *diagnosis) troubleFor(machine string, faults []hardware.Fault) *Trouble {
+	return d.findFault(machine, func(reported hardware.Fault) bool {
+		return slices.ContainsFunc(faults, func(f hardware.Fault) bool { return sharedForm(f).Equal(reported) })
 	})
 }
 
-// madeBy returns the fault that an act has left behind; nil: it has left none, or that is over.
-func (d *diagnosis) madeBy(act *sim.Event) *Trouble {
-	machine := strings.Split(act.Object+"/", "/")[1] // machine/cp-1, process/cp-1/etcd
-	return firstOf(d.faults, func(t *Trouble) bool {
-		staysDown := strings.HasPrefix(t.Fault, failingEtcd) && act.Object == "process/"+machine+"/etcd" // after a kill
-		return slices.Contains(t.Hosts, machine) &&
-			(staysDown || slices.Contains(strings.Fields(faultOf(t.Fault).events), act.Reason))
+// injectedBy returns the fault that an event caused, or nil if it caused none or the fault is over.
+func (d *diagnosis) injectedBy(e *sim.Event) *Trouble {
+	machine := strings.Split(e.Object+"/", "/")[1] // machine/cp-1, process/cp-1/etcd
+	return d.findFault(machine, func(f hardware.Fault) bool {
+		if f.Kind == hardware.FaultEtcdFailing { // The member was killed and has not come back.
+			return e.Object == "process/"+machine+"/etcd"
+		}
+		return slices.Contains(faultDescriptions[f.Kind].events, e.Reason)
 	})
 }
 
-func firstOf(faults []*Trouble, fits func(*Trouble) bool) *Trouble {
-	return append(only(faults, fits), nil)[0]
-}
-
-// origin returns the act that an event goes back to; false: it is unknown, or must not be told.
-func (d *diagnosis) origin(id sim.EventID) (act sim.Event, known bool) {
-	if !d.traces {
-		return act, false
+// origin returns the injected fault or typed command that an event goes back to. known is false if there is none, or
+// if the diagnosis must not reveal causes.
+func (d *diagnosis) origin(id sim.EventID) (origin sim.Event, known bool) {
+	if !d.findCauses {
+		return sim.Event{}, false
 	}
 	return Origin(d.run.Log, id)
 }
 
-func after(act *sim.Event) string { return "after " + cmp.Or(FirstLine(act.Name), act.Message) }
+// trigger describes an event that origin returned: the command that was typed, or else the event's message.
+func trigger(origin *sim.Event) string { return cmp.Or(FirstLine(origin.Name), origin.Message) }
 
-// latest returns the last event about an object up to a time, with one of some reasons; nil: there is none.
+// latest returns the last event about an object that has one of the given reasons and is not after until, or nil.
 func (d *diagnosis) latest(object string, until sim.Time, reasons ...string) *sim.Event {
 	for _, e := range slices.Backward(d.about[object]) {
 		if e.T <= until && slices.Contains(reasons, e.Reason) {
@@ -103,99 +132,126 @@ func (d *diagnosis) latest(object string, until sim.Time, reasons ...string) *si
 	return nil
 }
 
-// etcdLinks is a regular expression for the faults of the network between a machine and the members of etcd.
-func (d *diagnosis) etcdLinks() string {
-	var machines []string
-	for _, m := range d.run.After.Etcd.Members {
-		machines = append(machines, regexp.QuoteMeta(m.Machine))
-	}
-	return ` (from|to) (.*, )?(` + strings.Join(machines, "|") + `)([,:]|$)`
+// affectsEtcdLink reports whether f is a network fault with an etcd member at the other end.
+func (d *diagnosis) affectsEtcdLink(f hardware.Fault) bool {
+	return slices.ContainsFunc(d.run.After.Etcd.Members, func(m truth.Member) bool {
+		return slices.Contains(f.Peers, m.Machine)
+	})
 }
 
-// ofMember returns the fault that keeps a member of etcd from working; nil: none does.
-func (d *diagnosis) ofMember(m *truth.Member) *Trouble {
-	s := symptom{machine: m.Machine, program: "etcd", since: d.now, from: `^(cut|hears|sends).*` + d.etcdLinks()}
+// blameMember returns the fault that keeps an etcd member from working, or nil.
+func (d *diagnosis) blameMember(m *truth.Member) *Trouble {
+	s := symptom{machine: m.Machine, program: "etcd", since: d.now}
 	if m.Up {
+		isCut := ofKind(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
+		s.plausible = func(f hardware.Fault) bool { return isCut(f) && d.affectsEtcdLink(f) }
 		return d.blame(s)
 	}
-	s.from = "^shutting"
+	s.plausible = ofKind(hardware.FaultShuttingDown)
 	last := d.latest("etcdmember/"+m.Name, d.now, "MemberReady", "MemberStopping", "MemberFailed", "MemberPanicked")
 	if last != nil && last.Reason != "MemberReady" {
-		s.since, s.event = last.T, last.Seq
+		s.since = last.T
+		s.event = last.Seq
 	}
-	return cmp.Or(d.blame(s), firstOf(d.faults, func(t *Trouble) bool {
-		return strings.HasPrefix(t.Fault, failingEtcd) && slices.Contains(t.Hosts, m.Machine)
-	}))
+	return cmp.Or(d.blame(s), d.findFault(m.Machine, ofKind(hardware.FaultEtcdFailing)))
 }
 
-// ofServers returns the faults that keep the API servers on some machines from being ready. A slow disk of any member
-// of etcd can do that.
-func (d *diagnosis) ofServers(machines []string) (causes []*Trouble) {
+// blameAPIServers returns the faults that keep the API servers on the given machines from being ready.
+func (d *diagnosis) blameAPIServers(machines []string) []*Trouble {
+	var causes []*Trouble
 	for _, machine := range machines {
-		s := symptom{machine: machine, program: "kube-apiserver", since: d.At("api", machine, never).T, from: "^shutting"}
-		ended := d.logged(s.since, func(e *sim.Event) bool {
-			return e.Reason == "Killing" && e.Object == "pod/kube-system/kube-apiserver-"+machine ||
-				e.Reason == "ProcessKilled" && e.Object == "process/"+machine+"/kube-apiserver" ||
-				e.Reason == "DiskLost" && e.Object == "machine/"+machine
-		})
-		if ended != nil && s.since.Sub(ended.T) < sameAct {
-			s.event = ended.Seq
-			causes = append(causes, d.blame(s))
-			continue
-		}
-		s.from += "|^expired|^slow disk|" + d.etcdLinks()
-		cause := d.blame(s)
-		for m := range each(d.run.After.Etcd.Members) {
-			if cause == nil {
-				cause = d.blame(symptom{machine: m.Machine, since: s.since, from: "^slow disk"})
-			}
-		}
-		causes = append(causes, cause)
+		causes = append(causes, d.blameAPIServer(machine))
 	}
-	return jointly(causes)
+	return allOrNone(causes)
 }
 
-// ofRequests returns the faults behind the requests of a spell that have failed lately.
-func (d *diagnosis) ofRequests(s *runner.Spell) (causes []*Trouble) {
-	const lately = 10 * time.Second // chosen: each of a few machines gets some of the requests in that time
-	for at := max(d.run.Duration-lately, s.From); at < d.run.Duration+time.Second; at += time.Second {
-		if act, known := d.origin(s.Cause(at)); known && isFault(&act) {
-			causes = append(causes, d.madeBy(&act))
+func (d *diagnosis) blameAPIServer(machine string) *Trouble {
+	s := symptom{machine: machine, program: "kube-apiserver", since: d.At(APIServerChange, machine, never).T}
+	killed := d.lastLogged(s.since, func(e *sim.Event) bool {
+		return e.Reason == "Killing" && e.Object == "pod/kube-system/kube-apiserver-"+machine ||
+			e.Reason == "ProcessKilled" && e.Object == "process/"+machine+"/kube-apiserver" ||
+			e.Reason == "DiskLost" && e.Object == "machine/"+machine
+	})
+	if killed != nil && s.since.Sub(killed.T) < sameAct {
+		s.event = killed.Seq
+		s.plausible = ofKind(hardware.FaultShuttingDown)
+		return d.blame(s)
+	}
+
+	isLocal := ofKind(hardware.FaultShuttingDown, hardware.FaultCertificateExpired, hardware.FaultSlowDisk)
+	s.plausible = func(f hardware.Fault) bool { return isLocal(f) || d.affectsEtcdLink(f) }
+	if cause := d.blame(s); cause != nil {
+		return cause
+	}
+	// A slow disk under any etcd member can make the API server's readiness check time out.
+	for _, m := range d.run.After.Etcd.Members {
+		slowMember := symptom{machine: m.Machine, since: s.since, plausible: ofKind(hardware.FaultSlowDisk)}
+		if cause := d.blame(slowMember); cause != nil {
+			return cause
+		}
+	}
+	return nil
+}
+
+// blameRequests returns the faults behind the most recent failed requests of an outage.
+func (d *diagnosis) blameRequests(outage *runner.Spell) []*Trouble {
+	// A heuristic: in this time, each of a few backends gets some of the requests.
+	const window = 10 * time.Second
+	var causes []*Trouble
+	for at := max(d.run.Duration-window, outage.From); at < d.run.Duration+time.Second; at += time.Second {
+		if origin, known := d.origin(outage.Cause(at)); known && isFault(&origin) {
+			causes = append(causes, d.injectedBy(&origin))
 		}
 	}
 	return causes
 }
 
-// notReady returns the event with which a node became NotReady; 0: it is Ready.
-func (d *diagnosis) notReady(node string) sim.EventID {
-	is := d.At("node", node, never)
-	e := d.latest("node/"+node, is.T.Add(time.Second), "NodeNotReady") // the API may never hear of later ones
-	if e == nil || is.State == "True" {
+// notReadyEvent returns the event with which a node became NotReady, or 0 if it is Ready.
+func (d *diagnosis) notReadyEvent(node string) sim.EventID {
+	current := d.At(NodeChange, node, never)
+	e := d.latest("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later reports may never reach the API.
+	if e == nil || current.State == NodeReady {
 		return 0
 	}
 	return e.Seq
 }
 
-// ofNode returns the fault that keeps a node, or a pod on it, from working since a time; nil: none does.
-func (d *diagnosis) ofNode(node string, since sim.Time) *Trouble {
-	return d.blame(symptom{machine: node, since: since, event: d.notReady(node),
-		from: `^(shutting|full disk|(paused|stopped) (kubelet|containerd))`})
+// blameNode returns the fault that has kept a node, or a pod on it, from working since the given time, or nil.
+func (d *diagnosis) blameNode(node string, since sim.Time) *Trouble {
+	return d.blame(symptom{machine: node, since: since, event: d.notReadyEvent(node), plausible: canBreakNode})
 }
 
-// ofPods returns the faults that keep pods from working, or from ending.
-func (d *diagnosis) ofPods(pods []*PodLife) (all []*Trouble) {
-	asked := map[symptom]bool{} // the pods of a node mostly fail together
+func canBreakNode(f hardware.Fault) bool {
+	switch f.Kind {
+	case hardware.FaultShuttingDown, hardware.FaultDiskFull:
+		return true
+	case hardware.FaultProcessPaused, hardware.FaultServiceStopped:
+		return f.Process == "kubelet" || f.Process == "containerd"
+	}
+	return false
+}
+
+// blamePods returns the faults that keep pods from working, or from terminating.
+func (d *diagnosis) blamePods(pods []*PodLife) []*Trouble {
+	type failure struct {
+		node  string
+		since sim.Time
+	}
+	seen := map[failure]bool{} // The pods of a node usually fail together.
+	var causes []*Trouble
 	for _, p := range pods {
-		if s := (symptom{machine: p.Node, since: p.last().T}); !asked[s] {
-			asked[s], all = true, append(all, d.ofNode(p.Node, s.since))
+		f := failure{p.Node, p.last().T}
+		if !seen[f] {
+			seen[f] = true
+			causes = append(causes, d.blameNode(f.node, f.since))
 		}
 	}
-	return jointly(all)
+	return allOrNone(causes)
 }
 
-// unwanted reports whether the workloads behind a Service were deleted or scaled to zero. Then its requests fail for
-// that reason, whatever has happened to its last pods.
-func (d *diagnosis) unwanted(service string) bool {
+// scaledToZero reports whether the workloads behind a Service were deleted or scaled to zero. Then its requests
+// fail for that reason, whatever has happened to its last pods.
+func (d *diagnosis) scaledToZero(service string) bool {
 	if d.run.History == nil {
 		return false
 	}

@@ -184,7 +184,7 @@ func (s *States) Tallies(pods []*PodLife) []Tally {
 		for _, m := range p.States {
 			moments = append(moments, m.T)
 		}
-		for _, c := range s.of[[2]string{"machine", p.Node}] {
+		for _, c := range s.of[property{PowerChange, p.Node}] {
 			moments = append(moments, c.T)
 		}
 		slices.Sort(moments)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -155,10 +154,10 @@ func (m *memory) heard(e *sim.Event) *sim.Event {
 			next = o.T
 		}
 	}
-	before := "True"
-	for _, c := range m.of[[2]string{"node", short(e.Object)}] {
-		if (c.State == "True") == (e.Reason == "NodeReady") && c.T > m.run.Start && c.T >= e.T && c.T < next {
-			if c.State != "True" && before != "True" {
+	before := NodeReady
+	for _, c := range m.of[property{NodeChange, short(e.Object)}] {
+		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.T > m.run.Start && c.T >= e.T && c.T < next {
+			if c.State != NodeReady && before != NodeReady {
 				return nil
 			}
 			then := *e
@@ -173,38 +172,20 @@ func (m *memory) heard(e *sim.Event) *sim.Event {
 // cancelled is how a TaintManagerEviction takes an eviction back.
 const cancelled = "Cancelled"
 
-// Change is a moment at which the true state of something became another.
-type Change struct {
-	T    sim.Time
-	What string // see the list of states
-	Name string // of the machine or node, or what is led
-	// State is, for a machine: up, down; its fault: as truth.Machine.Wrong has them, or ""; its address: the shared one
-	// that it has, or ""; a node: True, False, Unknown, Deleted; its cordon: cordoned or ""; an API server,
-	// api: ready, not ready; a leader: the machines that
-	// lead; forgotten: how many confirmed writes etcd has lost; restored, a pod that a backup of etcd has brought back:
-	// its version.
-	State string
-}
-
-// Unknown is the state of what the reader must find out.
-const Unknown = "?"
-
-// nodeDeleted is the state of a node that the API no longer has.
-const nodeDeleted = "Deleted"
-
 // never stands for a moment of a pod's life that did not come.
 const never = sim.Time(1<<63 - 1)
 
 // PodLife is a pod with the moments of its life.
 type PodLife struct {
-	Name     string // as in the trace: pod/default/web-1
-	Node     string // "" while it is unscheduled
-	Owner    string // the object that controls it, as in the trace: replicaset/default/web-7c9d; "" for none
-	Workload string // web for a pod of Deployment web; the pod's own name if it is bare
-	Running  bool   // containers, as far as the kubelet has said
-	Waits    string // why it is not up; "" if it is
-	Waited   string // and why it was not at the start
-	mounts   bool   // it has volumes that may be missing, not only its token
+	Name     string   // as in the trace: pod/default/web-1
+	Node     string   // "" while it is unscheduled
+	Owner    string   // the object that controls it, as in the trace: replicaset/default/web-7c9d; "" for none
+	Workload string   // web for a pod of Deployment web; the pod's own name if it is bare
+	Running  bool     // containers, as far as the kubelet has said
+	Waits    string   // why it is not up; "" if it is
+	Waited   string   // and why it was not at the start
+	waitKind waitKind // classifies Waits
+	mounts   bool     // it has volumes that may be missing, not only its token
 	// How long it tolerates a node that is unreachable, or not ready; forever.
 	Unreachable, NotReady time.Duration
 
@@ -212,6 +193,34 @@ type PodLife struct {
 	Ended                                   sim.Time // by its phase, as when a kubelet evicts it; 0: it has not
 	States                                  []PodMoment
 }
+
+// waitKind distinguishes the reasons for a pod not to be ready that reports treat specially.
+type waitKind int
+
+const (
+	waitOther waitKind = iota
+	waitUnschedulable
+	waitVolume
+)
+
+// setWaitReason records why a pod is not ready, according to its status.
+func (p *PodLife) setWaitReason(pod *corev1.Pod) {
+	p.Waits = WaitsFor(pod)
+	for _, c := range pod.Status.Conditions {
+		unscheduled := c.Type == corev1.PodScheduled && c.Status != corev1.ConditionTrue
+		if unscheduled && c.Reason != corev1.PodReasonSchedulingGated {
+			p.waitKind = waitUnschedulable
+		}
+	}
+}
+
+func (p *PodLife) clearWaitReason() {
+	p.Waits = ""
+	p.waitKind = waitOther
+}
+
+// unschedulable reports whether the scheduler has found no node for the pod.
+func (p *PodLife) unschedulable() bool { return p.Node == "" && p.waitKind == waitUnschedulable }
 
 // PodMoment is when a pod became something else to whoever asks the API.
 type PodMoment struct {
@@ -240,7 +249,7 @@ type Recorder struct {
 	begun   bool
 	now     sim.Time
 	changes []Change
-	state   map[[2]string]string
+	latest  map[property]Change
 	pods    []*PodLife
 	known   map[string]*PodLife // by namespace and name, those that are there
 	before  *Snapshot
@@ -253,7 +262,7 @@ type Recorder struct {
 // back.
 func NewRecorder(run *runner.Run, whole bool) *Recorder {
 	w := run.Cluster.World()
-	r := &Recorder{world: w, state: map[[2]string]string{}, known: map[string]*PodLife{}, before: TakeSnapshot(w),
+	r := &Recorder{world: w, latest: map[property]Change{}, known: map[string]*PodLife{}, before: TakeSnapshot(w),
 		whole: whole}
 	r.sharing = only(r.before.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
@@ -271,10 +280,9 @@ func NewRecorder(run *runner.Run, whole bool) *Recorder {
 
 // complaints notes which pods wait for a volume: only Event objects say that.
 func (r *Recorder) complaints() {
-	const waits = "waiting for a volume: "
 	begins := func(p *PodLife) bool { // and gives no other reason
-		return p != nil && p.There() && !p.Running && (p.Waits == "" || strings.HasPrefix(p.Waits, waits)) &&
-			(p.mounts || r.now.Sub(p.Created) > time.Minute) && r.state[[2]string{"machine", p.Node}] == "up"
+		return p != nil && p.There() && !p.Running && (p.Waits == "" || p.waitKind == waitVolume) &&
+			(p.mounts || r.now.Sub(p.Created) > time.Minute) && r.latest[property{PowerChange, p.Node}].State == MachineUp
 	}
 	if !slices.ContainsFunc(r.pods, begins) {
 		return
@@ -283,7 +291,8 @@ func (r *Recorder) complaints() {
 		e := object.(*corev1.Event)
 		p := r.known[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name]
 		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume") {
-			p.Waits = waits + e.Message
+			p.Waits = "waiting for a volume: " + e.Message
+			p.waitKind = waitVolume
 		}
 	}
 }
@@ -298,56 +307,75 @@ func (r *Recorder) Look(now sim.Time) {
 	fresh := func(i truth.Input) bool { return !r.begun || changes.Of[i] != r.seen.Of[i] }
 	if fresh(truth.Power) {
 		for _, m := range r.world.Machines() {
-			r.set("machine", m.Name, map[bool]string{true: "up", false: "down"}[m.Up])
+			state := MachineDown
+			if m.Up {
+				state = MachineUp
+			}
+			r.record(Change{Kind: PowerChange, Name: m.Name, State: state})
 		}
 	}
 	if fresh(truth.Faults) {
 		for _, m := range r.before.Machines {
-			r.set("fault", m.Name, strings.Join(r.world.Inspect(m.Name).Wrong, "; "))
+			r.record(Change{Kind: FaultChange, Name: m.Name, Faults: r.world.Inspect(m.Name).Faults})
 		}
 	}
 	if fresh(truth.Machines) {
 		for _, m := range r.sharing {
-			r.set("address", m.Name, strings.Join(r.world.Inspect(m.Name).Addresses, " "))
+			r.record(Change{Kind: AddressChange, Name: m.Name, Addresses: slices.Clone(r.world.Inspect(m.Name).Addresses)})
 		}
 	}
 	r.history.Look(now, fresh)
 	if fresh(truth.APIReadyState) {
 		for _, s := range r.world.APIReady() {
-			r.set("api", s.Machine, map[bool]string{true: "ready", false: "not ready"}[s.Ready])
+			state := APIServerNotReady
+			if s.Ready {
+				state = APIServerReady
+			}
+			r.record(Change{Kind: APIServerChange, Name: s.Machine, State: state})
 		}
 	}
 	if fresh(truth.EtcdLeader) {
 		etcd := r.world.Etcd()
-		r.set("leader", "etcd", etcd.Leader)
-		r.set("forgotten", "etcd", strconv.FormatInt(etcd.Forgotten, 10))
+		var leaders []string
+		if etcd.Leader != "" {
+			leaders = []string{etcd.Leader}
+		}
+		r.record(Change{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
+		r.record(Change{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.Forgotten})
 	}
 	if fresh(truth.LeadersState) {
 		for _, component := range lockedComponents {
-			r.set("leader", component, strings.Join(r.world.Leaders(component), " "))
+			r.record(Change{Kind: LeaderChange, Name: component, Leaders: slices.Clone(r.world.Leaders(component))})
 		}
 	}
 	r.seen, r.begun = *changes, true
 }
 
-// set notes what something is. That it is nothing is news only if it was something, or of a leader.
-func (r *Recorder) set(what, name, state string) {
-	key := [2]string{what, name}
-	if was, known := r.state[key]; was == state && (known || what != "leader") {
+// record appends a change at the current time, unless the value is the same as before. An initial zero value is not
+// recorded, except that a component has no leader.
+func (r *Recorder) record(c Change) {
+	key := property{c.Kind, c.Name}
+	previous, known := r.latest[key]
+	if c.sameValue(previous) && (known || c.Kind != LeaderChange) {
 		return
 	}
-	r.state[key] = state
-	r.changes = append(r.changes, Change{r.now, what, name, state})
+	c.T = r.now
+	r.latest[key] = c
+	r.changes = append(r.changes, c)
 }
 
 func (r *Recorder) lookAtNode(key string, object api.Object) {
 	node, there := object.(*corev1.Node)
 	if !there {
-		r.set("node", key[1:], nodeDeleted)
+		r.record(Change{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
 		return
 	}
-	r.set("node", node.Name, Readiness(node))
-	r.set("cordon", node.Name, map[bool]string{true: "cordoned"}[node.Spec.Unschedulable])
+	r.record(Change{Kind: NodeChange, Name: node.Name, State: Readiness(node)})
+	cordon := Change{Kind: CordonChange, Name: node.Name}
+	if node.Spec.Unschedulable {
+		cordon.State = NodeCordoned
+	}
+	r.record(cordon)
 }
 
 func (r *Recorder) lookAtPod(key string, object api.Object) {
@@ -374,15 +402,16 @@ func (r *Recorder) lookAtPod(key string, object api.Object) {
 	ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
-	p.Node, p.Waits = pod.Spec.NodeName, ""
+	p.Node = pod.Spec.NodeName
 	p.Running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Running != nil
 	})
+	p.clearWaitReason()
 	if !ready {
-		p.Waits = WaitsFor(pod)
+		p.setWaitReason(pod)
 	}
 	if r.begun && p.States == nil && ready { // nobody creates such a pod
-		r.set("restored", p.Name, pod.ResourceVersion)
+		r.record(Change{Kind: RestoreChange, Name: p.Name, ResourceVersion: pod.ResourceVersion})
 	}
 	moment := PodMoment{now, table.PodStatus(pod), ready}
 	if len(p.States) == 0 || p.last().Status != moment.Status || p.last().Ready != ready {

@@ -165,12 +165,15 @@ func (o *outlook) events() {
 		if acted || at == never || o.since(at) <= o.at || o.healed(e) {
 			continue
 		}
-		if e.Reason == "FullDisruption" && o.At("leader", e.Component, e.T).State != e.Machine {
+		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).LedBy(e.Machine) {
 			continue // it was paused, and another has taken its place
 		}
 		rank, name, says := o.ahead(e)
-		if says == "" || e.Reason == "SteppedDown" && o.At("leader", "etcd", e.T.Add(-time.Second)).State != short(e.Object) {
-			continue // the last: another has been for long
+		if says == "" {
+			continue
+		}
+		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).LedBy(short(e.Object)) {
+			continue // The member was replaced as leader long before it noticed.
 		}
 		if f := o.add(at, rank, e.Object, name, says); len(f.names) == 1 && e.Setting != "" {
 			f.Setting, f.Value = e.Setting, e.Wait

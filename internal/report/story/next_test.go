@@ -59,12 +59,14 @@ func TestWhatStaysLostIsTold(t *testing.T) {
 	runs := life("log-x", "daemonset/default/log", "log", "Running", true) // on a node whose containerd has stopped
 	runs.Node, runs.Unreachable = "worker-2", forever
 	run := &Run{Duration: time.Minute, Pods: []*PodLife{failed, agent, runs},
-		Changes: []Change{{What: "node", Name: "worker-1", State: "True"}, {What: "node", Name: "worker-2", State: "False"},
-			{What: "api", Name: "cp-1", State: "ready"}},
+		Changes: []Change{
+			{Kind: NodeChange, Name: "worker-1", State: NodeReady},
+			{Kind: NodeChange, Name: "worker-2", State: NodeNotReady},
+			{Kind: APIServerChange, Name: "cp-1", State: APIServerReady}},
 		Before: &Snapshot{}, After: &Snapshot{Etcd: truth.Etcd{Quorum: true, Leader: "cp-1"},
 			Workloads: []Workload{{Name: "agent", Namespace: "default", Wanted: 2}}}}
 	for _, component := range lockedComponents {
-		run.Changes = append(run.Changes, Change{What: "leader", Name: component, State: "cp-1"})
+		run.Changes = append(run.Changes, Change{Kind: LeaderChange, Name: component, Leaders: []string{"cp-1"}})
 	}
 	var lines []string
 	effects, _ := Troubles(run, run, false)

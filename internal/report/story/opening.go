@@ -101,8 +101,8 @@ func Opening(run *Run) []string {
 	var active groups[string] // components by machine
 	states := run.States()
 	for _, component := range lockedComponents {
-		if led := states.At("leader", component, run.Start).State; led != Unknown {
-			active.add(list(strings.Fields(led), 3), properName(component))
+		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(Unknown) {
+			active.add(list(led.Leaders, 3), properName(component))
 		}
 	}
 	for _, g := range active {
@@ -268,14 +268,20 @@ func TakeSnapshot(w truth.World) *Snapshot {
 	return s
 }
 
-// Readiness is a node's Ready condition, "Unknown" while it has none.
-func Readiness(node *corev1.Node) string {
+// Readiness returns the state of a node according to its Ready condition.
+func Readiness(node *corev1.Node) State {
 	for _, c := range node.Status.Conditions {
-		if c.Type == corev1.NodeReady {
-			return string(c.Status)
+		if c.Type != corev1.NodeReady {
+			continue
+		}
+		switch c.Status {
+		case corev1.ConditionTrue:
+			return NodeReady
+		case corev1.ConditionFalse:
+			return NodeNotReady
 		}
 	}
-	return string(corev1.ConditionUnknown)
+	return NodeUnknown
 }
 
 // forever is how long a pod tolerates a taint without tolerationSeconds.

@@ -117,7 +117,7 @@ func (m *memory) nodeOutcomes() []Outcome {
 	noticed, evicted := Amount{None: didNotHappen}, Amount{None: didNotHappen}
 	notReady := map[string]bool{}
 	for _, c := range m.run.Changes {
-		if c.What != "node" || c.State == "True" || c.State == nodeDeleted || c.T <= m.run.Start {
+		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.T <= m.run.Start {
 			continue
 		}
 		notReady[c.Name] = true
@@ -192,13 +192,13 @@ func (m *memory) workloadOutcomes() []Outcome {
 
 // controlPlaneOutcomes returns how long each part of the control plane could not do its work.
 func (m *memory) controlPlaneOutcomes() []Outcome {
-	lost, _ := strconv.Atoi(m.At("forgotten", "etcd", never).State) // the recorder wrote a number
+	lost := int(m.At(LostWritesChange, "etcd", never).LostWrites)
 	all := []Outcome{
 		countOutcome("confirmed writes lost", lost),
 		{Name: "no API server ready", Unit: unitSpan,
-			Amount: m.timeWithout("api", func(state string) bool { return state == "ready" })},
+			Amount: m.timeWithout(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
 		{Name: "shared address on no machine", Unit: unitSpan,
-			Amount: m.timeWithout("address", func(state string) bool { return state != "" })},
+			Amount: m.timeWithout(AddressChange, func(c Change) bool { return len(c.Addresses) > 0 })},
 	}
 	for _, component := range components {
 		without := m.timeWithoutLeader(component)
@@ -215,9 +215,9 @@ func (m *memory) controlPlaneOutcomes() []Outcome {
 // timeWithoutLeader returns how long a component had no leader.
 func (m *memory) timeWithoutLeader(component string) Amount {
 	var without Amount
-	for _, p := range m.periods("leader", component) {
-		without.AtLeast = p.State == ""
-		if p.State == "" {
+	for _, p := range m.periods(LeaderChange, component) {
+		without.AtLeast = p.Leaderless()
+		if p.Leaderless() {
 			without.Value += (p.To - p.From).Seconds()
 		}
 	}
@@ -227,33 +227,32 @@ func (m *memory) timeWithoutLeader(component string) Amount {
 // takeovers returns how often another machine became the leader of a component.
 func (m *memory) takeovers(component string) int {
 	count, last := 0, ""
-	for _, p := range m.periods("leader", component) {
-		leaders := strings.Fields(p.State) // a frozen leader may still believe that it leads
-		if len(leaders) == 0 || slices.Contains(leaders, last) {
+	for _, p := range m.periods(LeaderChange, component) {
+		if p.Leaderless() || slices.Contains(p.Leaders, last) {
 			continue
 		}
 		if last != "" {
 			count++
 		}
-		last = leaders[0]
+		last = p.Leaders[0]
 	}
 	return count
 }
 
-// timeWithout returns how long no machine was in a state that fits. what is a kind of Change.
-func (m *memory) timeWithout(what string, fits func(state string) bool) Amount {
+// timeWithout returns how long no machine had a value of the given kind that fits.
+func (m *memory) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
 	machines := map[string]bool{}
 	var total, since time.Duration
 	none := false
 	for _, c := range m.run.Changes {
-		if c.What != what {
+		if c.Kind != kind {
 			continue
 		}
 		now := max(m.since(c.T), 0)
 		if none {
 			total += now - since
 		}
-		if fits(c.State) {
+		if fits(c) {
 			machines[c.Name] = true
 		} else {
 			delete(machines, c.Name)

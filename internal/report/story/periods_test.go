@@ -21,6 +21,7 @@ func TestBothWaitsOfANodesDeathAreKnown(t *testing.T) {
 	const second = "worker-1 1:50-6:50 300\u00a0s tolerationSeconds"
 	run := nodeFailure()
 	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, waitsOf(run))
-	run.Changes = append(run.Changes, Change{run.Start.Add(80 * time.Second), "leader", "kube-controller-manager", "cp-2"})
+	run.Changes = append(run.Changes, Change{T: run.Start.Add(80 * time.Second), Kind: LeaderChange,
+		Name: "kube-controller-manager", Leaders: []string{"cp-2"}})
 	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, waitsOf(run))
 }

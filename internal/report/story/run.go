@@ -32,6 +32,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
 )
 
 // Run is one finished run of a scenario, with all that reports tell of it.
@@ -110,40 +111,41 @@ func (r *Run) event(id sim.EventID) *sim.Event {
 	return &r.Trace[i]
 }
 
-// States is how everything changed whose true state is known, up to the end of a run.
+// States indexes the changes of a run, to look up the true state of the cluster at any time.
 type States struct {
 	run    *Run
-	of     map[[2]string][]Change // by what it is and its name, oldest first
-	starts map[string][]sim.Time  // of containers, by pod, after a machine was switched on; nil: nobody has asked yet
-	ended  map[string]sim.Time    // when a kubelet last evicted a pod; nil: nobody has asked yet
+	of     map[property][]Change // oldest first
+	starts map[string][]sim.Time // of containers, by pod, after a machine was switched on; nil: nobody has asked yet
+	ended  map[string]sim.Time   // when a kubelet last evicted a pod; nil: nobody has asked yet
 }
 
 // States returns what is known of the run's changes.
 func (r *Run) States() *States {
-	s := &States{run: r, of: map[[2]string][]Change{}}
+	s := &States{run: r, of: map[property][]Change{}}
 	for _, c := range r.Changes {
-		key := [2]string{c.What, c.Name}
+		key := property{c.Kind, c.Name}
 		s.of[key] = append(s.of[key], c)
 	}
 	return s
 }
 
-// At returns the state of something at a time, and since when it has been so: the scenario's start if it never changed.
-func (s *States) At(what, name string, t sim.Time) Change {
-	for _, c := range slices.Backward(s.of[[2]string{what, name}]) {
+// At returns the change that is in effect at time t. If there is none, the result has a zero value and the time of the
+// scenario's start.
+func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
+	for _, c := range slices.Backward(s.of[property{kind, name}]) {
 		if c.T <= t {
 			return c
 		}
 	}
-	return Change{T: s.run.Start, What: what, Name: name}
+	return Change{T: s.run.Start, Kind: kind, Name: name}
 }
 
-// Those returns the names of what is in one of some states at the end, in order.
-func (s *States) Those(what string, states ...string) []string {
+// Those returns the sorted names of the machines or nodes that are in one of the given states at the end of the run.
+func (s *States) Those(kind ChangeKind, states ...State) []string {
 	var names []string
 	for key, changes := range s.of { // any order: sorted
-		if key[0] == what && slices.Contains(states, changes[len(changes)-1].State) {
-			names = append(names, key[1])
+		if key.kind == kind && slices.Contains(states, changes[len(changes)-1].State) {
+			names = append(names, key.name)
 		}
 	}
 	slices.Sort(names)
@@ -154,11 +156,11 @@ func (s *States) Those(what string, states ...string) []string {
 // etcd brought it back, if that has happened at all. Until an API server answers the kubelet, it starts none, while the
 // API calls them Running.
 func (s *States) Back(pod, machine string, t sim.Time) bool {
-	from, boot := s.At("restored", pod, t).T, s.At("machine", machine, t)
-	if boot.State == "down" {
+	from, boot := s.At(RestoreChange, pod, t).T, s.At(PowerChange, machine, t)
+	if boot.State == MachineDown {
 		return false
 	}
-	if boot.State == "up" {
+	if boot.State == MachineUp {
 		from = max(from, boot.T)
 	}
 	return from <= s.run.Start || slices.ContainsFunc(s.started(pod), func(at sim.Time) bool {
@@ -191,7 +193,7 @@ func (s *States) started(pod string) []sim.Time {
 	}
 	s.starts = map[string][]sim.Time{}
 	began := first(s.run.Changes, func(c *Change) bool {
-		return (c.What == "machine" && c.State == "up" || c.What == "restored") && c.T > s.run.Start
+		return (c.Kind == PowerChange && c.State == MachineUp || c.Kind == RestoreChange) && c.T > s.run.Start
 	})
 	if log := s.run.Log; log != nil && began != nil {
 		for id := log.Len(); id > 0; id-- {
@@ -207,19 +209,18 @@ func (s *States) started(pod string) []sim.Time {
 	return s.starts[pod]
 }
 
-// ever reports whether something was in a state that fits at any time between two.
-func (s *States) ever(what, name string, from, to sim.Time, fits func(state string) bool) bool {
-	return fits(s.At(what, name, from).State) || slices.ContainsFunc(s.of[[2]string{what, name}], func(c Change) bool {
-		return c.T > from && c.T < to && fits(c.State)
-	})
-}
-
 func (s *States) powered(machine string, t sim.Time) bool {
-	return s.At("machine", machine, t).State != "down"
+	return s.At(PowerChange, machine, t).State != MachineDown
 }
 
+// wasOff reports whether a machine had no power at any time in an interval.
 func (s *States) wasOff(machine string, from, to sim.Time) bool {
-	return s.ever("machine", machine, from, to, func(state string) bool { return state == "down" })
+	if !s.powered(machine, from) {
+		return true
+	}
+	return slices.ContainsFunc(s.of[property{PowerChange, machine}], func(c Change) bool {
+		return c.T > from && c.T < to && c.State == MachineDown
+	})
 }
 
 // Until returns the run as it stood at an earlier time, when nobody knew what was to come.
@@ -245,8 +246,9 @@ func (r *Run) Until(t time.Duration) *Run {
 		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: workloads(objects)}
 		for _, p := range past.Pods {
 			pod, there := h.Object(api.Pods, namespace(p.Name), short(p.Name), now).(*corev1.Pod)
-			if p.Waits = ""; there && !p.last().Ready {
-				p.Waits = WaitsFor(pod)
+			p.clearWaitReason()
+			if there && !p.last().Ready {
+				p.setWaitReason(pod)
 			}
 		}
 	}
@@ -301,39 +303,52 @@ func (p *PodLife) There() bool { return p.Gone == never }
 // Leaving reports whether the pod is marked for deletion and still there.
 func (p *PodLife) Leaving() bool { return p.Marked != never && p.Gone == never }
 
-// Period is a stretch of time since the start, and what was so then.
+// Period is an interval, measured from the scenario's start.
 type Period struct {
 	From, To time.Duration
-	State    string
+	State    string // describes the interval, for display only
 }
 
-// periods returns for how long something was in each of its states, in order; names and states are those of Change.
-func (s *States) periods(what, name string) []Period {
-	var all []Period
-	for _, c := range s.of[[2]string{what, name}] {
+// changePeriod is the interval in which a change was in effect.
+type changePeriod struct {
+	From, To time.Duration
+	Change
+}
+
+// periods returns the intervals in which a property had each of its values, in order.
+func (s *States) periods(kind ChangeKind, name string) []changePeriod {
+	var all []changePeriod
+	for _, c := range s.of[property{kind, name}] {
 		t := min(max(c.T.Sub(s.run.Start), 0), s.run.Duration)
 		if n := len(all); n > 0 {
 			all[n-1].To = t
 		}
-		all = append(all, Period{t, s.run.Duration, c.State})
+		all = append(all, changePeriod{t, s.run.Duration, c})
 	}
-	return slices.DeleteFunc(all, func(p Period) bool { return p.From == p.To })
+	return slices.DeleteFunc(all, func(p changePeriod) bool { return p.From == p.To })
 }
 
-// Silences returns the times when a probe sent nothing, each with why: the machine that its requests come from had no
-// power, or stood still.
-func (r *Run) Silences(t *runner.TrafficResult) []Period {
-	var all []Period
+// Silence is an interval in which a probe sent no requests, because its machine was off or paused.
+type Silence struct {
+	Period
+	Cause hardware.FaultKind // FaultPoweredOff or FaultMachinePaused
+}
+
+// Silences returns the intervals in which a probe sent no requests, in order.
+func (r *Run) Silences(t *runner.TrafficResult) []Silence {
+	var all []Silence
 	states := r.States()
-	for _, p := range slices.Concat(states.periods("machine", t.From), states.periods("fault", t.From)) {
-		switch {
-		case p.State == "down":
-			all = append(all, Period{p.From, p.To, "has no power"})
-		case strings.Contains(p.State, "stands still"): // it is paused
-			all = append(all, Period{p.From, p.To, "stands still"})
+	for _, p := range states.periods(PowerChange, t.From) {
+		if p.State == MachineDown {
+			all = append(all, Silence{Period{p.From, p.To, "has no power"}, hardware.FaultPoweredOff})
 		}
 	}
-	slices.SortFunc(all, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	for _, p := range states.periods(FaultChange, t.From) {
+		if p.Faults.Has(hardware.FaultMachinePaused) {
+			all = append(all, Silence{Period{p.From, p.To, "stands still"}, hardware.FaultMachinePaused})
+		}
+	}
+	slices.SortFunc(all, func(a, b Silence) int { return cmp.Compare(a.From, b.From) })
 	return all
 }
 

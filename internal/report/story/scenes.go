@@ -139,9 +139,9 @@ func (m *memory) unsaid() []*sim.Event {
 	const soon = 2 * time.Minute // chosen: longer than any usual grace period
 	for _, c := range m.run.Changes {
 		later := c.T.Add(soon)
-		if c.What == "machine" && c.State == "down" && c.T > m.run.Start && m.since(later) <= m.run.Duration &&
-			!m.powered(c.Name, later) && m.At("node", c.Name, later).State == "True" &&
-			m.At("leader", "kube-controller-manager", later).State == "" {
+		if c.Kind == PowerChange && c.State == MachineDown && c.T > m.run.Start && m.since(later) <= m.run.Duration &&
+			!m.powered(c.Name, later) && m.At(NodeChange, c.Name, later).State == NodeReady &&
+			m.At(LeaderChange, "kube-controller-manager", later).Leaderless() {
 			all = append(all, &sim.Event{T: c.T.Add(time.Minute), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
 		}
 	}
@@ -161,7 +161,7 @@ func (m *memory) ending(p *PodLife) string {
 		return ""
 	case kind(p.Owner) == "node":
 		return "Withdrawn"
-	case p.Marked == never, took < time.Minute && m.At("node", p.Node, p.Marked).State != "Unknown",
+	case p.Marked == never, took < time.Minute && m.At(NodeChange, p.Node, p.Marked).State != NodeUnknown,
 		m.said("DeletionByPodGC", p.Name) != nil: // which is told for itself
 		return ""
 	case !m.powered(p.Node, p.Gone):

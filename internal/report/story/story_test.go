@@ -61,13 +61,17 @@ func nodeFailure() *Run {
 	anew.Ready, anew.Marked, anew.Gone = at(412*time.Second), never, never
 	run.Pods = append(run.Pods, anew)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
-		run.Changes = append(run.Changes, Change{run.Start, "node", node, "True"})
+		run.Changes = append(run.Changes, Change{T: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
 	}
 	run.Changes = append(run.Changes, []Change{
-		{run.Start, "leader", "etcd", "cp-2"}, {run.Start, "leader", "kube-controller-manager", "cp-1"},
-		{run.Start, "leader", "kube-scheduler", "cp-3"},
-		{at(time.Minute), "machine", "worker-1", "down"}, {at(110 * time.Second), "node", "worker-1", "Unknown"},
-		{at(8 * time.Minute), "machine", "worker-1", "up"}, {at(511 * time.Second), "node", "worker-1", "True"}}...)
+		{T: run.Start, Kind: LeaderChange, Name: "etcd", Leaders: []string{"cp-2"}},
+		{T: run.Start, Kind: LeaderChange, Name: "kube-controller-manager", Leaders: []string{"cp-1"}},
+		{T: run.Start, Kind: LeaderChange, Name: "kube-scheduler", Leaders: []string{"cp-3"}},
+		{T: at(time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineDown},
+		{T: at(110 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeUnknown},
+		{T: at(8 * time.Minute), Kind: PowerChange, Name: "worker-1", State: MachineUp},
+		{T: at(511 * time.Second), Kind: NodeChange, Name: "worker-1", State: NodeReady},
+	}...)
 	add := func(t time.Duration, e sim.Event) sim.EventID {
 		e.T, e.Seq = run.Start.Add(t), sim.EventID(len(run.Trace)+1)
 		run.Trace = append(run.Trace, e)

@@ -93,13 +93,18 @@ func (m *memory) healed(e *sim.Event) bool {
 // idle reports whether nobody did a component's work for long before an instance began to, or another machine did it.
 func (m *memory) idle(e *sim.Event) bool {
 	const long = 30 * time.Second // chosen: a restart takes less
-	before, since := "", m.run.Start
-	for _, c := range m.of[[2]string{"leader", e.Component}] {
-		if c.T < e.T {
-			before, since = cmp.Or(c.State, before), c.T
+	var previous Change           // the last one that had a leader
+	since := m.run.Start
+	for _, c := range m.of[property{LeaderChange, e.Component}] {
+		if c.T >= e.T {
+			break
+		}
+		since = c.T
+		if !c.Leaderless() {
+			previous = c
 		}
 	}
-	return before != short(e.Related) || e.T.Sub(since) > long
+	return !previous.LedBy(short(e.Related)) || e.T.Sub(since) > long
 }
 
 // topic decides which events belong together and how they are told.

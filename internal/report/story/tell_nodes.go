@@ -92,7 +92,7 @@ func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
 // counts returns the time from which a controller counts a wait that ended with an event: that of the event since which
 // it lasted, or of its own start, if that was later.
 func (m *memory) counts(e, since *sim.Event) sim.Time {
-	if took := m.At("leader", e.Component, e.T); took.State != "" && took.T > m.run.Start {
+	if took := m.At(LeaderChange, e.Component, e.T); !took.Leaderless() && took.T > m.run.Start {
 		return max(since.T, took.T)
 	}
 	return since.T
@@ -101,7 +101,7 @@ func (m *memory) counts(e, since *sim.Event) sim.Time {
 // newLeader explains why a node became NotReady long after its grace period: a new controller manager counts from the
 // time when it took over.
 func (m *memory) newLeader(e *sim.Event) string {
-	since, took := m.run.event(e.Since), m.At("leader", e.Component, e.T)
+	since, took := m.run.event(e.Since), m.At(LeaderChange, e.Component, e.T)
 	if since == nil || m.counts(e, since) == since.T {
 		return ""
 	}
@@ -146,7 +146,7 @@ func tellNodeBack(m *memory, s *Scene) []Line {
 
 // orphans returns pods that ran on a node until it came back, though the API had lost them before.
 func (m *memory) orphans(node string, back sim.Time) []string {
-	lost := m.At("node", node, back-1).T
+	lost := m.At(NodeChange, node, back-1).T
 	var names []string
 	for _, p := range m.run.Pods {
 		if p.Node == node && p.Running && p.Gone > lost && p.Gone < back && !m.wasOff(node, p.Scheduled, back) {

@@ -98,7 +98,7 @@ func (m *memory) arrival(p *PodLife) string {
 	case p.Scheduled.Sub(p.Created) <= soon:
 	case why != nil:
 		return be + "Pending: " + sentence(why)
-	case len(m.run.Changes) > 0 && m.At("leader", "kube-scheduler", p.Created.Add(soon)).State == "":
+	case len(m.run.Changes) > 0 && m.At(LeaderChange, "kube-scheduler", p.Created.Add(soon)).Leaderless():
 		return be + "Pending: no scheduler is there to choose a node"
 	default:
 		return be + "Pending"

@@ -3,7 +3,6 @@ package story
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -13,20 +12,23 @@ import (
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
-// Trouble is something that is wrong at the end of a run: a fault of machines, or an effect that somebody notices, or
-// would notice soon.
+// Trouble is something that is wrong at the end of a run. It is either a fault of one or more machines, or an effect
+// that users or administrators notice. Its texts are only for display; decisions use Rank, Fault and Causes.
 type Trouble struct {
 	Rank   Rank
-	What   string        // nothing can be changed
-	Brief  string        // What, without details; "": it has none
-	Why    string        // etcd has 1 of 3 members, and needs 2; "": that is unknown
-	Until  time.Duration // it ends by itself then; Never: it does not; 0: What says enough
-	Hosts  []string      // the machines that have the fault
-	Causes []*Trouble    // the faults that are known to lead to the effect
-	Object string        // that ksim why explains
-	Fault  string        // as truth.Machine has it; "": this is an effect
+	Fault  hardware.Fault // of kind NoFault for an effect
+	Hosts  []string       // the machines that have the fault
+	Causes []*Trouble     // the faults that are known to lead to the effect
+	Until  time.Duration  // when it ends by itself; Never if it does not; 0 if no end is to be shown
+	Object string         // the object to pass to ksim why
+
+	What    string // "nothing can be changed"
+	Brief   string // What without details; empty if What has none
+	Why     string // "etcd has 1 of 3 members, and needs 2"; empty if unknown
+	Trigger string // the command or event that led to the effect; shown instead of Why
 }
 
 // Text says what is wrong, and until when.
@@ -37,15 +39,20 @@ func (t *Trouble) Text() string {
 	return t.What
 }
 
-// Explained is Text with the reason.
+// Explained is Text followed by the reason, if one is known.
 func (t *Trouble) Explained() string {
-	text := strings.TrimSuffix(t.Text()+": "+strings.TrimSuffix(t.Why, "."), ": ")
-	return strings.Replace(text, ": after ", " after ", 1)
+	switch {
+	case t.Trigger != "":
+		return t.Text() + " after " + strings.TrimSuffix(t.Trigger, ".")
+	case t.Why != "":
+		return t.Text() + ": " + strings.TrimSuffix(t.Why, ".")
+	}
+	return t.Text()
 }
 
-// Several names machines, or counts them.
+// Several lists the names of machines, or counts the machines if the list would be too long.
 func Several(machines []string) string {
-	const most = 30 // chosen: half a line of a small terminal
+	const most = 30 // characters: half a line of a small terminal
 	if names := Names(machines); len(names) <= most || len(machines) == 1 {
 		return names
 	}
@@ -55,46 +62,53 @@ func Several(machines []string) string {
 // diagnosis finds out what is wrong at the end of a run.
 type diagnosis struct {
 	*memory
-	now     sim.Time
-	further *States // of the same run, as far as it is known
-	traces  bool    // effects to the faults behind them
-	faults  []*Trouble
-	effects []*Trouble
+	now        sim.Time
+	future     *States // of the same run, simulated beyond now
+	findCauses bool    // whether effects are traced back to faults and commands
+	faults     []*Trouble
+	effects    []*Trouble
 }
 
-// Troubles tells what is wrong at the end of a run, the worst first. How the run goes on says until when. With causes,
-// effects are traced to the faults behind them.
-func Troubles(run, further *Run, causes bool) (effects, faults []*Trouble) {
+// Troubles returns what is wrong at the end of a run, with the worst effect first. future is the same run, simulated
+// further; it shows when each trouble ends. If findCauses is set, the trace is followed from effects to their causes.
+func Troubles(run, future *Run, findCauses bool) (effects, faults []*Trouble) {
 	if run.After == nil {
 		return nil, nil
 	}
-	d := &diagnosis{memory: remember(run), now: run.Start.Add(run.Duration), further: further.States(), traces: causes}
-	answers := run.After.Etcd.Quorum && run.After.Etcd.Leader != "" && len(d.Those("api", "ready")) > 0
-	d.machines()
-	d.controlPlane()
-	d.requests(answers)
-	d.applications()
-	if answers { // else that explains it
-		d.leaders()
-		d.nodes()
+	d := &diagnosis{
+		memory:     remember(run),
+		now:        run.Start.Add(run.Duration),
+		future:     future.States(),
+		findCauses: findCauses,
 	}
-	d.drains()
+	etcd := &run.After.Etcd
+	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.Those(APIServerChange, APIServerReady)) > 0
+	d.checkMachines()
+	d.checkControlPlane()
+	d.checkRequests(apiAvailable)
+	d.checkApplications()
+	if apiAvailable { // An unavailable API already explains missing leaders and NotReady nodes.
+		d.checkLeaders()
+		d.checkNodes()
+	}
+	d.checkDrains()
 	slices.SortStableFunc(d.effects, func(a, b *Trouble) int { return cmp.Compare(a.Rank, b.Rank) })
 	return d.effects, d.faults
 }
 
+// add records an effect. Its causes are put in the order of d.faults, without duplicates and nil entries.
 func (d *diagnosis) add(t Trouble) {
-	t.Causes = only(d.faults, func(f *Trouble) bool { return slices.Contains(t.Causes, f) }) // in their order
+	t.Causes = only(d.faults, func(f *Trouble) bool { return slices.Contains(t.Causes, f) })
 	d.effects = append(d.effects, &t)
 }
 
-func (d *diagnosis) state(what, name string) string { return d.At(what, name, never).State }
+func (d *diagnosis) state(kind ChangeKind, name string) State { return d.At(kind, name, never).State }
 
 func (d *diagnosis) on(machine string) bool { return d.powered(machine, never) }
 
-// when returns the first time after the run at which something holds; Never: it does not as far as that is known.
+// when returns the first time after now at which a condition holds, or Never if the known future has none.
 func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
-	for _, c := range d.further.run.Changes {
+	for _, c := range d.future.run.Changes {
 		if c.T > d.now && holds(c.T) {
 			return d.since(c.T)
 		}
@@ -102,12 +116,15 @@ func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
 	return Never
 }
 
-// controlPlane tells what etcd and the API servers lack. The first of them that stops everything explains the others,
-// and a lost member and a lost API server are one machine less.
-func (d *diagnosis) controlPlane() {
-	etcd, servers, down := &d.run.After.Etcd, d.Those("api", "ready", "not ready"), d.Those("api", "not ready")
+// checkControlPlane reports the worst problem of etcd and the API servers. One is enough: an outage explains the lesser
+// problems, and a lost member and a lost API server are usually the same machine.
+func (d *diagnosis) checkControlPlane() {
+	etcd := &d.run.After.Etcd
+	servers := d.Those(APIServerChange, APIServerReady, APIServerNotReady)
+	down := d.Those(APIServerChange, APIServerNotReady)
 	up, all := d.Voters(etcd)
-	needed, about := Majority(all), ""
+	needed := Majority(all)
+	var about string
 	var causes []*Trouble
 	for m := range each(etcd.Members) {
 		if m.Alarm == "NOSPACE" {
@@ -115,13 +132,14 @@ func (d *diagnosis) controlPlane() {
 			return
 		}
 		if !m.Connected {
-			causes, about = append(causes, d.ofMember(m)), "etcdmember/"+m.Name
+			causes = append(causes, d.blameMember(m))
+			about = "etcdmember/" + m.Name
 		}
 	}
 	writable := func(at sim.Time) bool {
-		etcd := d.further.run.History.Etcd(at)
+		etcd := d.future.run.History.Etcd(at)
 		return etcd.Quorum && etcd.Leader != "" && slices.ContainsFunc(servers, func(server string) bool {
-			return d.further.At("api", server, at).State == "ready"
+			return d.future.At(APIServerChange, server, at).State == APIServerReady
 		})
 	}
 	switch {
@@ -135,25 +153,29 @@ func (d *diagnosis) controlPlane() {
 		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable),
-			Causes: d.ofServers(down)})
+			Causes: d.blameAPIServers(down)})
 	case up < all:
-		spare := strings.Replace(fmt.Sprintf("can lose %d more", max(up-needed, 0)), " 0 ", " no ", 1)
+		spare := "can lose no more"
+		if up > needed {
+			spare = fmt.Sprintf("can lose %d more", up-needed)
+		}
 		d.add(Trouble{Rank: Cluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
 			Brief: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
 		d.add(Trouble{Rank: Cluster, What: "the API server on " + Names(down) + " is not ready; the others serve",
-			Causes: d.ofServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
+			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
 
-func (d *diagnosis) requests(answers bool) {
+// checkRequests reports the probes whose requests are failing.
+func (d *diagnosis) checkRequests(apiAvailable bool) {
 	at := d.run.Duration
 	for i, probe := range d.run.Traffic {
 		last := len(probe.Spells) - 1
-		if last < 0 || probe.Service == "" && !answers { // that nothing can be changed says the same
+		if last < 0 || probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
 			continue
 		}
-		s, later := &probe.Spells[last], &d.further.run.Traffic[i].Spells[last]
+		s, later := &probe.Spells[last], &d.future.run.Traffic[i].Spells[last]
 		if !s.Open || !later.Fails(at) {
 			continue
 		}
@@ -162,27 +184,29 @@ func (d *diagnosis) requests(answers bool) {
 		if _, down := s.Down(at); down {
 			t.What = "all requests of " + probe.Name + " fail"
 		}
-		const sure = 10 * time.Second // chosen: where a part fails, some seconds without a failure are chance
-		if !later.Open && later.To+sure <= d.further.run.Duration {
+		// A heuristic: if only some requests fail, a shorter time without failures may be chance.
+		const confirmation = 10 * time.Second
+		if !later.Open && later.To+confirmation <= d.future.run.Duration {
 			t.Until = later.To
 		}
 		switch act, known := d.origin(s.Cause(at)); {
-		case d.unwanted(probe.Service):
+		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
 		case known && isTyped(&act):
-			t.Why = after(&act)
+			t.Trigger = trigger(&act)
 		default:
-			t.Causes = d.ofRequests(s)
+			t.Causes = d.blameRequests(s)
 		}
 		d.add(t)
 	}
 }
 
-// applications tells which pods do not work: those on machines with a trouble, others, and those that nobody has
-// created. Then it tells which stay although others have taken their place.
-func (d *diagnosis) applications() {
+// checkApplications reports pods that do not work: those on faulty machines, those that are not ready for another
+// reason, and those that were never created. It also reports replaced pods that are stuck in Terminating.
+func (d *diagnosis) checkApplications() {
 	var lost, waiting, replaced []*PodLife
-	works, until := 0, d.complete()
+	works := 0
+	until := d.workloadsRecoverAt()
 	runs := func(p *PodLife) bool {
 		return p.Ended == 0 && p.Ready != never && p.Waits == "" && d.Back(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
 	}
@@ -190,12 +214,12 @@ func (d *diagnosis) applications() {
 		switch {
 		case system(p) || !p.There():
 		case p.Left():
-			if strings.HasPrefix(d.says(p), "stays") {
+			if p.Ended == 0 && !p.unschedulable() && d.stuckTerminating(p, d.now) {
 				replaced = append(replaced, p)
 			}
 		case d.alive(p, d.now):
 			works++
-		case p.Node != "" && (d.faulty(p.Node) || d.state("node", p.Node) != "True" || runs(p)):
+		case p.Node != "" && (d.faulty(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
 			lost = append(lost, p)
 		default:
 			waiting = append(waiting, p)
@@ -212,14 +236,14 @@ func (d *diagnosis) applications() {
 		if n == len(only(lost, runs)) {
 			what = Say(n, "{n} {pod runs and counts|pods run and count} as not ready")
 		}
-		add(what, d.saying(lost), "node/"+lost[0].Node, d.ofPods(lost)...)
+		add(what, d.describeWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
 	}
 	if n := len(waiting); n > 0 {
 		what := Say(n, "{n} of %d pods {is|are} not ready", works+n)
 		if len(lost) > 0 {
 			what = Say(n, "{n} more {pod is|pods are} not ready")
 		}
-		add(what, d.saying(waiting), waiting[0].Name)
+		add(what, d.describeWaits(waiting), waiting[0].Name)
 	}
 	for w := range each(d.run.After.Workloads) {
 		pods := d.podsOf(w)
@@ -230,15 +254,16 @@ func (d *diagnosis) applications() {
 		}
 	}
 	if len(replaced) > 0 {
-		d.add(Trouble{Rank: Applications, What: d.saying(replaced), Causes: d.ofPods(replaced), Object: replaced[0].Name})
+		d.add(Trouble{Rank: Applications, What: d.describeWaits(replaced), Causes: d.blamePods(replaced),
+			Object: replaced[0].Name})
 	}
 }
 
-// saying tells what pods wait for: api-..bwj7r and api-..mpswx wait: no node fits.
-func (d *diagnosis) saying(pods []*PodLife) string {
+// describeWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx wait: no node fits".
+func (d *diagnosis) describeWaits(pods []*PodLife) string {
 	var waits groups[string]
 	for _, p := range pods {
-		waits.add(d.says(p), p.Nick())
+		waits.add(d.describeWait(p), p.Nick())
 	}
 	var all []string
 	for _, g := range waits {
@@ -253,13 +278,13 @@ func (d *diagnosis) saying(pods []*PodLife) string {
 	return strings.Join(all, "; ")
 }
 
-// says tells what a pod that does not work waits for; "": that is not known.
-func (d *diagnosis) says(p *PodLife) string {
+// describeWait says what a pod that does not work is waiting for, or "" if that is unknown.
+func (d *diagnosis) describeWait(p *PodLife) string {
 	_, what := d.waits(p, d.now)
 	switch {
 	case p.Ended > 0:
 		return "has failed, and nothing replaces {it|them}"
-	case p.Node == "" && strings.HasPrefix(p.Waits, "cannot "): // be scheduled, and why
+	case p.unschedulable():
 		return p.Waits
 	case what == "" && p.Waits != "":
 		return "waits: " + p.Waits
@@ -267,14 +292,14 @@ func (d *diagnosis) says(p *PodLife) string {
 	return what
 }
 
-// complete returns when all workloads that lack pods have them again; Never: some do not.
-func (d *diagnosis) complete() (until time.Duration) {
+// workloadsRecoverAt returns when all workloads that lack pods have them again, or Never.
+func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 	for _, w := range d.run.After.Workloads {
 		pods := only(d.podsOf(&w), func(p *PodLife) bool { return p.There() && !p.Left() })
 		if len(pods) > 0 && kind(pods[0].Owner) == "daemonset" { // its status does not count nodes that are lost
 			w.Wanted = max(w.Wanted, len(pods))
 		}
-		for _, p := range d.further.shortages(&w) {
+		for _, p := range d.future.shortages(&w) {
 			if p.From <= d.run.Duration && p.To > d.run.Duration {
 				until = max(until, p.To)
 			}
@@ -283,64 +308,80 @@ func (d *diagnosis) complete() (until time.Duration) {
 	return cmp.Or(until, Never)
 }
 
-// leaders tells of components that nobody leads, or whose leader does not work.
-func (d *diagnosis) leaders() {
-	expired := firstOf(d.faults, func(t *Trouble) bool { // each instance uses the API server on its own machine
-		return strings.HasPrefix(t.Fault, "expired ") && len(t.Hosts) >= len(d.Those("api", "ready"))
-	})
-	for _, c := range [][2]string{{"kube-controller-manager", "pods that die are not replaced"},
-		{"kube-scheduler", "new pods get no node"}} {
-		idle := regexp.MustCompile("paused " + c[0] + "|stands still|cut off from every")
-		now := d.state("leader", c[0])
-		works := func(machine string) bool {
-			return d.on(machine) && !idle.MatchString(d.state("fault", machine))
-		}
-		if leads := strings.Fields(now); !slices.ContainsFunc(leads, works) {
-			causes := []*Trouble{expired}
-			for _, machine := range leads {
-				causes = append(causes, d.blame(symptom{machine: machine, program: c[0]}))
-			}
-			d.add(Trouble{Rank: Cluster, What: c[1], Why: "no " + properName(c[0]) + " is active",
-				Causes: causes,
-				Object: "lease/kube-system/" + c[0], Until: d.when(func(at sim.Time) bool {
-					next := d.further.At("leader", c[0], at).State
-					return next != "" && next != now
-				})})
-		}
-	}
+// checkLeaders reports a controller manager or scheduler that has no working leader.
+func (d *diagnosis) checkLeaders() {
+	d.checkLeader("kube-controller-manager", "pods that die are not replaced")
+	d.checkLeader("kube-scheduler", "new pods get no node")
 }
 
-// nodes tells of nodes that are not Ready although nothing is wrong with their machines, and of machines that run
-// although their Node was deleted.
-func (d *diagnosis) nodes() {
-	if lost := slices.DeleteFunc(d.Those("node", "False", "Unknown"), d.faulty); len(lost) > 0 {
+func (d *diagnosis) checkLeader(component, consequence string) {
+	leaders := d.At(LeaderChange, component, never).Leaders
+	works := func(machine string) bool {
+		faults := d.currentFaults(machine)
+		return !faults.Has(hardware.FaultPoweredOff, hardware.FaultIsolated) && !faults.Pauses(component)
+	}
+	if slices.ContainsFunc(leaders, works) {
+		return
+	}
+	// Each instance uses the API server on its own machine, so expired certificates only explain a missing leader if
+	// all API servers have one.
+	readyServers := len(d.Those(APIServerChange, APIServerReady))
+	causes := only(d.faults, func(t *Trouble) bool {
+		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.Hosts) >= readyServers
+	})
+	for _, machine := range leaders {
+		causes = append(causes, d.blame(symptom{machine: machine, program: component}))
+	}
+	d.add(Trouble{
+		Rank:   Cluster,
+		What:   consequence,
+		Why:    "no " + properName(component) + " is active",
+		Causes: causes,
+		Object: "lease/kube-system/" + component,
+		Until: d.when(func(at sim.Time) bool {
+			next := d.future.At(LeaderChange, component, at).Leaders
+			return len(next) > 0 && !slices.Equal(next, leaders)
+		}),
+	})
+}
+
+// checkNodes reports nodes that are NotReady although their machines have no fault, and kubelets that run although
+// their Node was deleted.
+func (d *diagnosis) checkNodes() {
+	if lost := slices.DeleteFunc(d.Those(NodeChange, NodeNotReady, NodeUnknown), d.faulty); len(lost) > 0 {
 		var causes []*Trouble
 		for _, node := range lost {
-			causes = append(causes, d.ofNode(node, d.now))
+			causes = append(causes, d.blameNode(node, d.now))
 		}
-		why := ""
-		if act, known := d.origin(d.notReady(lost[0])); known {
-			why = after(&act)
+		t := Trouble{
+			Rank:   Cluster,
+			What:   Names(lost) + Say(len(lost), " {is|are} NotReady"),
+			Causes: allOrNone(causes),
+			Object: "node/" + lost[0],
+			Until:  d.when(func(at sim.Time) bool { return d.future.At(NodeChange, lost[0], at).State == NodeReady }),
 		}
-		d.add(Trouble{Rank: Cluster, What: Names(lost) + Say(len(lost), " {is|are} NotReady"),
-			Why: why, Causes: jointly(causes), Object: "node/" + lost[0],
-			Until: d.when(func(at sim.Time) bool { return d.further.At("node", lost[0], at).State == "True" })})
+		if origin, known := d.origin(d.notReadyEvent(lost[0])); known {
+			t.Trigger = trigger(&origin)
+		}
+		d.add(t)
 	}
 	for _, m := range d.run.Before.Machines {
-		if d.state("node", m.Name) == nodeDeleted && d.on(m.Name) &&
+		if d.state(NodeChange, m.Name) == NodeDeleted && d.on(m.Name) &&
 			slices.Contains(m.Processes, "kubelet") {
 			d.add(Trouble{Rank: Rest, What: m.Name + " runs, but has no Node in the API any more", Object: "node/" + m.Name})
 		}
 	}
 }
 
-func (d *diagnosis) drains() {
+// checkDrains reports the first pod whose PodDisruptionBudget blocks a drain that is still running.
+func (d *diagnosis) checkDrains() {
 	for e := range each(d.run.Trace) {
 		p := d.pods[e.Object]
-		asks := func(s runner.StepResult) bool {
+		running := func(s runner.StepResult) bool {
 			return s.T <= d.since(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
 		}
-		if e.Reason == "EvictionRefused" && p != nil && p.There() && !p.Left() && slices.ContainsFunc(d.run.Steps, asks) {
+		blocked := e.Reason == "EvictionRefused" && p != nil && p.There() && !p.Left()
+		if blocked && slices.ContainsFunc(d.run.Steps, running) {
 			d.add(Trouble{Rank: Rest, What: p.Nick() + " stays on " + p.Node, Object: e.Object,
 				Why: fmt.Sprintf("its PodDisruptionBudget wants %d ready, %d are", e.Of, e.Count)})
 			return
@@ -349,95 +390,115 @@ func (d *diagnosis) drains() {
 }
 
 // faulty reports whether something is wrong with a machine.
-func (d *diagnosis) faulty(machine string) bool {
-	return !d.on(machine) || d.state("fault", machine) != ""
-}
+func (d *diagnosis) faulty(machine string) bool { return len(d.currentFaults(machine)) > 0 }
 
-// wrong lists the faults of a machine.
-func (d *diagnosis) wrong(machine string) []string {
+// currentFaults returns the faults of a machine. A power loss hides all other faults.
+func (d *diagnosis) currentFaults(machine string) hardware.Faults {
 	if !d.on(machine) {
-		return []string{PowerOff}
+		return hardware.Faults{{Kind: hardware.FaultPoweredOff}}
 	}
-	return only(strings.Split(d.state("fault", machine), "; "), func(fault string) bool { return fault != "" })
+	return d.At(FaultChange, machine, never).Faults
 }
 
-// kindOf is the same for all machines of a partition, though each is cut off from others.
-func kindOf(fault string) string {
-	if strings.HasPrefix(fault, "cut off from ") && fault != "cut off from every machine" {
-		return "cut off from other machines"
+// sharedForm returns the form in which a fault is reported. It drops the peers of a partition, so that the machines on
+// both sides have the same fault.
+func sharedForm(fault hardware.Fault) hardware.Fault {
+	if fault.Kind == hardware.FaultPartitioned {
+		fault.Peers = nil
 	}
 	return fault
 }
 
-// failingEtcd is the fault of a machine whose member of etcd does not run, if no other fault explains that.
-const failingEtcd = "failing etcd"
-
-// machines tells what is wrong with machines. Those with the same fault stand together.
-func (d *diagnosis) machines() {
-	var faults, failing groups[string] // machines, by what is wrong with them
+// checkMachines reports the faults of machines, with one Trouble for all machines that have the same fault.
+func (d *diagnosis) checkMachines() {
 	for _, m := range d.run.Before.Machines {
-		for _, fault := range d.wrong(m.Name) {
-			if m.Name != spec.Admin {
-				faults.add(kindOf(fault), m.Name)
-			}
+		if m.Name == spec.Admin {
+			continue
+		}
+		for _, fault := range d.currentFaults(m.Name) {
+			d.addFault(sharedForm(fault), m.Name)
 		}
 	}
-	d.addFaults(faults)
 	for m := range each(d.run.After.Etcd.Members) {
-		if m.Machine != "" && !m.Up && d.ofMember(m) == nil {
-			failing.add(failingEtcd+d.failure(m.Name), m.Machine)
+		if m.Machine != "" && !m.Up && d.blameMember(m) == nil {
+			d.addFault(hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: d.startupError(m.Name)}, m.Machine)
 		}
 	}
-	d.addFaults(failing)
-}
-
-func (d *diagnosis) addFaults(faults groups[string]) {
-	for _, g := range faults {
-		t := &Trouble{Rank: Cluster, What: Fault(g.key, Names(g.names), len(g.names)), Hosts: g.names,
-			Object: "machine/" + g.names[0], Fault: g.key}
-		t.Brief, _, _ = strings.Cut(Fault(g.key, Several(g.names), len(g.names)), " (")
-		if g.key == PowerOff && len(g.names) == 1 {
-			t.What = g.names[0] + " has been off since " + Clock(d.since(d.At("machine", g.names[0], never).T))
+	for _, t := range d.faults {
+		t.Until = d.faultEndsAt(t)
+		t.What, t.Brief = describeFault(t.Fault, t.Hosts)
+		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.Hosts) == 1 {
+			t.What = t.Hosts[0] + " has been off since " + Clock(d.since(d.At(PowerChange, t.Hosts[0], never).T))
 		}
-		t.Until = d.when(func(at sim.Time) bool {
-			return !slices.ContainsFunc(g.names, func(host string) bool {
-				still := strings.Contains(d.further.At("fault", host, at).State, strings.TrimSuffix(g.key, " other machines"))
-				return !d.further.powered(host, at) || g.key != PowerOff && still
-			})
-		})
-		if strings.HasPrefix(g.key, "shutting ") { // then it is off, and not well
-			t.Until = 0
-		}
-		acts := func(s runner.StepResult) bool { return s.T > d.run.Duration && s.T <= t.Until } // which may end it
-		if strings.HasPrefix(g.key, failingEtcd) || slices.ContainsFunc(d.further.run.Steps, acts) {
-			t.Until = Never
-		}
-		d.faults = append(d.faults, t)
 	}
 }
 
-// failure returns why a member of etcd does not start; "": that is not known.
-func (d *diagnosis) failure(member string) string {
-	e := d.logged(d.now, func(e *sim.Event) bool { return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member })
+// addFault adds a machine to the Trouble for a fault, which it creates if necessary.
+func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
+	i := slices.IndexFunc(d.faults, func(t *Trouble) bool { return t.Fault.Equal(fault) })
+	if i < 0 {
+		i = len(d.faults)
+		d.faults = append(d.faults, &Trouble{Rank: Cluster, Fault: fault, Object: "machine/" + machine})
+	}
+	if t := d.faults[i]; !slices.Contains(t.Hosts, machine) {
+		t.Hosts = append(t.Hosts, machine)
+	}
+}
+
+// faultEndsAt returns the value of Trouble.Until for a fault.
+func (d *diagnosis) faultEndsAt(t *Trouble) time.Duration {
+	switch t.Fault.Kind {
+	case hardware.FaultEtcdFailing:
+		return Never
+	case hardware.FaultShuttingDown: // It ends with the machine off, which is no recovery.
+		return 0
+	}
+	end := d.when(func(at sim.Time) bool {
+		return !slices.ContainsFunc(t.Hosts, func(machine string) bool { return d.persists(t.Fault, machine, at) })
+	})
+	for _, step := range d.future.run.Steps {
+		if step.T > d.run.Duration && step.T <= end { // The step may be what ends the fault.
+			return Never
+		}
+	}
+	return end
+}
+
+// persists reports whether a machine still has a fault, or a worse one that hides it, at a future time.
+func (d *diagnosis) persists(fault hardware.Fault, machine string, at sim.Time) bool {
+	faults := d.future.At(FaultChange, machine, at).Faults
+	if fault.Kind == hardware.FaultPartitioned && faults.Has(hardware.FaultIsolated) {
+		return true
+	}
+	return !d.future.powered(machine, at) || faults.Includes(fault)
+}
+
+// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently.
+func (d *diagnosis) startupError(member string) string {
+	e := d.lastLogged(d.now, func(e *sim.Event) bool {
+		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member
+	})
 	switch {
 	case e == nil:
 		return ""
 	case e.Name != "":
-		return ": " + e.Name + " is missing"
+		return e.Name + " is missing"
 	}
-	return ": " + e.Message
+	return FirstLine(e.Message)
 }
 
-// logged returns the last matching event shortly before a time, even one that the story omits; nil: there is none.
-func (d *diagnosis) logged(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
-	const lately = 10_000 // events. chosen: a few minutes, in which a container that crashes is started again
+// lastLogged returns the last matching event shortly before a time, or nil. It also searches the events that the story
+// omits.
+func (d *diagnosis) lastLogged(until sim.Time, fits func(*sim.Event) bool) *sim.Event {
+	// A heuristic: this many events span a few minutes, in which a crashing container is restarted.
+	const maxEvents = 10_000
 	log := d.run.Log
 	if log == nil {
 		return nil
 	}
 	last := sort.Search(log.Len(), func(i int) bool { return log.Event(sim.EventID(i+1)).T > until })
 	var e sim.Event
-	for id := last; id > max(last-lately, 0); id-- {
+	for id := last; id > max(last-maxEvents, 0); id-- {
 		if e = log.Event(sim.EventID(id)); fits(&e) {
 			return &e
 		}
@@ -449,16 +510,27 @@ func (s *States) podsOf(w *Workload) []*PodLife {
 	return only(s.run.Pods, func(p *PodLife) bool { return p.of(w) })
 }
 
-// waits says what a pod waits for at a time, and since when; "": for nothing that is known.
+// stuckTerminating reports whether a pod is marked for deletion and its kubelet is not expected to confirm it.
+func (m *memory) stuckTerminating(p *PodLife, now sim.Time) bool {
+	// A heuristic: most containers have a shorter grace period.
+	const slowShutdown = time.Minute
+	return p.Marked <= now && (m.nodeLost(p, now) || now.Sub(p.Marked) > slowShutdown)
+}
+
+// nodeLost reports whether a pod is bound to a node that is not Ready.
+func (m *memory) nodeLost(p *PodLife, now sim.Time) bool {
+	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
+}
+
+// waits says what a pod is waiting for at a time, and since when. what is "" if nothing is known.
 func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
-	node := m.At("node", p.Node, now)
-	lost := p.Node != "" && node.State != "True"
+	node := m.At(NodeChange, p.Node, now)
 	switch {
-	case p.Marked <= now && (lost || now.Sub(p.Marked) > time.Minute): // chosen: longer than most containers may take
+	case m.stuckTerminating(p, now):
 		return p.Marked, "stays Terminating: no kubelet confirms the end"
 	case p.Marked <= now:
 		return p.Marked, "is Terminating: its containers have time to end (terminationGracePeriodSeconds)"
-	case p.Scheduled > now && m.At("leader", "kube-scheduler", now).State == "":
+	case p.Scheduled > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
 		return p.Created, "waits: no scheduler is active"
 	case p.Scheduled > now && !slices.ContainsFunc(m.said("FailedScheduling", p.Name), func(e *sim.Event) bool {
 		return e.T <= now
@@ -466,7 +538,7 @@ func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
 		return p.Created, "waits for a node"
 	case p.Scheduled > now:
 		return p.Created, "waits: no node fits"
-	case !lost || m.alive(p, now): // a kubelet without containerd is NotReady, and its pods still run
+	case !m.nodeLost(p, now) || m.alive(p, now): // a kubelet without containerd is NotReady, and its pods still run
 		return 0, ""
 	case p.Unreachable == forever:
 		return node.T, "waits for " + p.Node
@@ -478,20 +550,23 @@ func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
 // The role of a member that is down is unknown: it counts as a voter.
 func (s *States) Voters(etcd *truth.Etcd) (up, all int) {
 	for _, m := range etcd.Members {
-		fault := s.At("fault", m.Machine, never).State
-		paused := strings.Contains(fault, "stands still") || strings.Contains(fault, "paused etcd")
-		if m.Role != "learner" {
-			up, all = up+map[bool]int{true: 1}[m.Connected || m.Up && !etcd.Quorum && !paused], all+1
+		if m.Role == "learner" {
+			continue
+		}
+		all++
+		paused := s.At(FaultChange, m.Machine, never).Faults.Pauses("etcd")
+		if m.Connected || m.Up && !etcd.Quorum && !paused {
+			up++
 		}
 	}
-	if etcd.Quorum && up < Majority(all) { // then those that are down only learn
+	if etcd.Quorum && up < Majority(all) { // The members that are down must be learners.
 		all = up
 	}
 	return up, all
 }
 
-// Majority is how many members have to agree.
+// Majority returns the size of a quorum.
 func Majority(members int) int { return members/2 + 1 }
 
-// Never is the time of what does not come in a run.
+// Never is the time of something that does not happen in a run.
 const Never = time.Duration(1<<63 - 1)

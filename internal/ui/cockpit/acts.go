@@ -11,6 +11,7 @@ import (
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
+	"ksim/sim/hardware"
 )
 
 // act types a command at the time shown.
@@ -100,7 +101,7 @@ func (c *Cockpit) mend() {
 
 // startable returns the machine that start starts: the selected one, or another one that is off; "": all are on.
 func (c *Cockpit) startable() string {
-	off := c.frame().those("machine", "down")
+	off := c.frame().those(story.PowerChange, story.MachineDown)
 	if selected := c.selected().name; slices.Contains(off, selected) {
 		return selected
 	}
@@ -114,11 +115,20 @@ func (c *Cockpit) start() {
 	}
 }
 
+// outlastsHeal reports whether the command "fault heal" leaves a kind of fault in place.
+func outlastsHeal(kind hardware.FaultKind) bool {
+	switch kind {
+	case hardware.FaultPoweredOff, hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultMachinePaused,
+		hardware.FaultProcessPaused, hardware.FaultServiceStopped, hardware.FaultEtcdFailing:
+		return true
+	}
+	return false
+}
+
 func (c *Cockpit) heal() {
-	lasts := regexp.MustCompile("^(paused |stopped |failing |stands still|booting|shutting down|" + story.PowerOff + ")")
 	var healed []string
 	for _, t := range c.frame().faults {
-		if !lasts.MatchString(t.Fault) {
+		if !outlastsHeal(t.Fault.Kind) {
 			healed = append(healed, t.Brief)
 		}
 	}
@@ -164,9 +174,12 @@ func (c *Cockpit) why() {
 		object = f.about
 	} else if r.machine { // its name also finds events of its node and its etcd member
 		object = r.name
-		part := map[string]string{"not ready": "kube-apiserver-"}[f.state("api", r.name)]
-		if strings.Contains(r.state, noMember) {
+		var part string
+		switch {
+		case f.etcdDownOn(r.name):
 			part = "etcd-"
+		case f.state(story.APIServerChange, r.name) == story.APIServerNotReady:
+			part = "kube-apiserver-"
 		}
 		if part != "" && f.on(r.name) {
 			object = cmp.Or(f.systemPod(part+r.name), object)

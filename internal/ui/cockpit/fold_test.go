@@ -34,9 +34,9 @@ func TestManyWorkersAreFoldedByZone(t *testing.T) {
 	for i := range crowd + 1 {
 		name := string(rune('a' + i))
 		r := &row{name: name, machine: true, group: "zone " + string(rune('a'+i%2))}
-		run.Changes = append(run.Changes, story.Change{What: "machine", Name: name, State: "up"})
+		run.Changes = append(run.Changes, story.Change{Kind: story.PowerChange, Name: name, State: story.MachineUp})
 		if i <= 2 {
-			run.Changes[i].State = "down"
+			run.Changes[i].State = story.MachineDown
 			r.wrong, r.strip = true, []segment{{from: 40, to: 100, text: []string{"OFF"}}}
 		}
 		f.rows = append(f.rows, r)

@@ -80,14 +80,24 @@ func newFrame(whole *story.Run, at time.Duration, drill *session.Drill) *frame {
 	return f
 }
 
-// state returns what something is now. The kinds, names and states are those of story.Change, and whether an API server
-// is "ready" or "not ready"; "": it is not known.
-func (f *frame) state(what, name string) string { return f.states.At(what, name, f.now).State }
+// current returns the change that is in effect at the time shown.
+func (f *frame) current(kind story.ChangeKind, name string) story.Change {
+	return f.states.At(kind, name, f.now)
+}
 
-func (f *frame) on(machine string) bool { return f.state("machine", machine) == "up" }
+// state returns the state of a machine, node or API server at the time shown.
+func (f *frame) state(kind story.ChangeKind, name string) story.State {
+	return f.current(kind, name).State
+}
 
-// those returns the names of what is in one of some states, in order.
-func (f *frame) those(what string, states ...string) []string { return f.states.Those(what, states...) }
+func (f *frame) on(machine string) bool {
+	return f.state(story.PowerChange, machine) == story.MachineUp
+}
+
+// those returns the sorted names of the machines or nodes that are in one of the given states.
+func (f *frame) those(kind story.ChangeKind, states ...story.State) []string {
+	return f.states.Those(kind, states...)
+}
 
 // time converts a time of the trace to one since the scenario's start.
 func (f *frame) time(t sim.Time) time.Duration { return max(t.Sub(f.run.Start), 0) }
@@ -140,9 +150,10 @@ func (f *frame) count() {
 	}
 	voters, all := f.states.Voters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")
-	servers := f.those("api", "ready")
-	add("API", len(servers), len(f.those("api", "ready", "not ready")), false)
-	add("nodes", len(f.those("node", "True")), len(f.those("node", "True", "False", "Unknown")), false)
+	servers := f.those(story.APIServerChange, story.APIServerReady)
+	add("API", len(servers), len(f.those(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
+	nodes := f.those(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
+	add("nodes", len(f.those(story.NodeChange, story.NodeReady)), len(nodes), false)
 	add("pods", number(f.pods, func(p *podRow) bool { return p.ready && !p.Left() }),
 		number(f.pods, func(p *podRow) bool { return !p.Left() }), false)
 	if len(servers) == 0 { // nobody can ask

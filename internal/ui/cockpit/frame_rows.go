@@ -16,6 +16,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
 // row is a machine, a workload or a probe in the overview.
@@ -85,18 +86,18 @@ func (f *frame) addMachines() {
 		}
 	}
 	for _, c := range f.run.Changes {
-		if c.What != "leader" {
+		if c.Kind != story.LeaderChange {
 			changes[c.Name] = append(changes[c.Name], c)
 		}
 	}
 	for _, m := range f.machines {
 		r := &row{name: m.Name, zone: m.Zone, machine: true, object: "machine/" + m.Name, processes: m.Processes}
-		now := map[string]string{"machine": "up"}
+		var now machineStatus
 		for _, c := range changes[m.Name] {
-			now[c.What] = c.State
-			r.turns(f.time(c.T), f.at, problem(now)...)
+			now.apply(c)
+			r.turns(f.time(c.T), f.at, now.problem()...)
 		}
-		if now["node"] != "" {
+		if now.node != story.NoState {
 			r.object, r.opens = "node/"+m.Name, []string{"pods", "--field-selector", onNode + m.Name}
 		}
 		ready, counts, names := number(pods[m.Name], func(p *podRow) bool { return p.ready }), "", []string(nil)
@@ -104,9 +105,10 @@ func (f *frame) addMachines() {
 			names = append(names, p.Nick())
 			counts = ratio(ready, len(names))
 		}
-		lost, fault := now["node"] == "False" || now["node"] == "Unknown", briefly(now["fault"])
+		lost := now.notReady()
+		fault := briefly(story.FaultLabel(now.faults...))
 		r.rank, r.state, r.wide = f.serves(m)
-		r.wrong = ready < len(names) || !f.on(m.Name) || lost || fault != "" || r.state == noMember ||
+		r.wrong = ready < len(names) || !f.on(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.rank == rankControl && f.etcd.Leader == ""
 		if r.rank == rankWorker {
 			if r.group = "workers"; m.Zone != "" {
@@ -126,35 +128,63 @@ func (f *frame) addMachines() {
 	}
 }
 
-// problem describes what is wrong with a machine in some state, the longest form first; none: all is well.
-func problem(now map[string]string) (is []string) {
-	off, node, fault := now["machine"] != "up", now["node"], now["fault"]
-	there := node != "" && node != "Deleted"
-	switch {
-	case off && node == "True":
-		return []string{"OFF, unnoticed", "OFF"}
-	case off && there:
-		return []string{"OFF, NotReady", "NotReady", "OFF"}
-	case off:
-		return []string{"OFF"}
-	case node == "Deleted":
-		is = []string{"not in the API", "deleted"}
-	case there && node != "True":
-		is = []string{"NotReady"}
-	case now["cordon"] != "":
-		is = []string{now["cordon"]}
-	case now["api"] == "not ready":
-		is = []string{"API not ready", "no API"}
-	case fault != "":
-		return []string{fault, briefly(fault), "FAULT"}
-	}
-	if fault == "" {
-		return is
-	}
-	return append([]string{is[0] + ", " + fault, is[0] + ", " + briefly(fault)}, is...)
+// machineStatus is the state of a machine, and of its Node and API server, at one time.
+type machineStatus struct {
+	off       bool
+	cordoned  bool
+	node      story.State
+	apiServer story.State
+	faults    hardware.Faults
 }
 
-// briefly returns the first two words of a fault: cut off, slow disk.
+func (s *machineStatus) apply(c story.Change) {
+	switch c.Kind {
+	case story.PowerChange:
+		s.off = c.State == story.MachineDown
+	case story.CordonChange:
+		s.cordoned = c.State == story.NodeCordoned
+	case story.NodeChange:
+		s.node = c.State
+	case story.APIServerChange:
+		s.apiServer = c.State
+	case story.FaultChange:
+		s.faults = c.Faults
+	}
+}
+
+func (s *machineStatus) notReady() bool {
+	return s.node == story.NodeNotReady || s.node == story.NodeUnknown
+}
+
+// problem returns descriptions of what is wrong, from the longest to the shortest, or nil if nothing is.
+func (s *machineStatus) problem() []string {
+	fault := story.FaultLabel(s.faults...)
+	var forms []string
+	switch {
+	case s.off && s.node == story.NodeReady:
+		return []string{"OFF, unnoticed", "OFF"}
+	case s.off && s.notReady():
+		return []string{"OFF, NotReady", "NotReady", "OFF"}
+	case s.off:
+		return []string{"OFF"}
+	case s.node == story.NodeDeleted:
+		forms = []string{"not in the API", "deleted"}
+	case s.notReady():
+		forms = []string{"NotReady"}
+	case s.cordoned:
+		forms = []string{"cordoned"}
+	case s.apiServer == story.APIServerNotReady:
+		forms = []string{"API not ready", "no API"}
+	case len(s.faults) > 0:
+		return []string{fault, briefly(fault), "FAULT"}
+	}
+	if len(s.faults) == 0 {
+		return forms
+	}
+	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + briefly(fault)}, forms...)
+}
+
+// briefly shortens the label of a fault to its first two words: "cut off", "slow disk".
 func briefly(fault string) string {
 	words := strings.Fields(fault)
 	return strings.TrimSuffix(strings.Join(words[:min(len(words), 2)], " "), ":")
@@ -165,9 +195,14 @@ func ratio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
 // noMember is the state of a machine whose etcd member does not run.
 const noMember = "etcd is down"
 
+// etcdDownOn reports whether a machine has an etcd member that does not run.
+func (f *frame) etcdDownOn(machine string) bool {
+	return slices.ContainsFunc(f.etcd.Members, func(m truth.Member) bool { return m.Machine == machine && !m.Up })
+}
+
 // serves returns what a machine is for, and that with details for wide screens. For a worker, its pods say it.
 func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
-	if f.state("api", machine.Name) != "" {
+	if f.state(story.APIServerChange, machine.Name) != story.NoState {
 		is = "control plane"
 	}
 	for _, m := range f.etcd.Members {
@@ -185,7 +220,7 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 	}
 	var leads []string
 	for _, led := range [][2]string{{"etcd", "etcd"}, {"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
-		if slices.Contains(strings.Fields(f.state("leader", led[0])), machine.Name) {
+		if slices.Contains(f.current(story.LeaderChange, led[0]).Leaders, machine.Name) {
 			leads = append(leads, led[1])
 		}
 	}
@@ -195,19 +230,20 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 			wide = joined(wide, "+ "+strings.Join(others, ", "))
 		}
 	}
+	hasAddress := len(f.current(story.AddressChange, machine.Name).Addresses) > 0
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
-	case is != "" && f.state("address", machine.Name) != "":
+	case is != "" && hasAddress:
 		is = strings.Replace("address, "+is, "address, control plane", "has the address", 1)
 		return rankControl, is, joined(wide, "has the shared address")
 	case is != "":
 		return rankControl, is, wide
-	case f.state("node", machine.Name) != "":
+	case f.state(story.NodeChange, machine.Name) != story.NoState:
 		return rankWorker, "", ""
 	case !balances:
 		return rankOther, "no node", ""
 	case !slices.Contains(machine.Processes, "keepalived"):
 		return rankOther, "load balancer", ""
-	case f.state("address", machine.Name) == "":
+	case !hasAddress:
 		return rankOther, "load balancer", "load balancer  stands by"
 	}
 	return rankOther, "load balancer", "load balancer  has the shared address"
@@ -301,7 +337,12 @@ func (f *frame) addProbes() {
 		for _, silent := range f.run.Silences(t) {
 			r.strip = append(r.strip, segment{from: silent.From, to: silent.To, text: []string{"SILENT"}})
 			if silent.To >= f.at && f.at > 0 {
-				r.wrong, r.state = true, "silent: "+t.From+" "+strings.Replace(silent.State, "has no power", "is off", 1)
+				why := silent.State
+				if silent.Cause == hardware.FaultPoweredOff {
+					why = "is off"
+				}
+				r.wrong = true
+				r.state = "silent: " + t.From + " " + why
 			}
 		}
 		f.rows = append(f.rows, r)

@@ -9,13 +9,14 @@ import (
 	"ksim/internal/live/session"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
+	"ksim/sim/hardware"
 )
 
 // writeHeadline writes the sentence at the top: what is wrong, whom it hits, and until when.
 func (f *frame) writeHeadline() {
 	f.wrong = len(f.effects)+len(f.faults) > 0
-	cordoned := slices.DeleteFunc(f.those("cordon", "cordoned"), func(name string) bool {
-		return f.state("node", name) == "Deleted"
+	cordoned := slices.DeleteFunc(f.those(story.CordonChange, story.NodeCordoned), func(name string) bool {
+		return f.state(story.NodeChange, name) == story.NodeDeleted
 	})
 	switch {
 	case len(f.effects) > 0:
@@ -68,7 +69,7 @@ func (f *frame) tellEffects() (forms []string) {
 		forms = append(forms, sentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
 	}
 	first := worst.Causes[0]
-	if len(causes) == 1 && strings.HasPrefix(first.Fault, "failing ") && first.What != first.Brief {
+	if len(causes) == 1 && first.Fault.Kind == hardware.FaultEtcdFailing && first.What != first.Brief {
 		// Why it fails says more than one of its effects.
 		forms = append(forms, sentence(first.What))
 	}
@@ -99,7 +100,7 @@ func sentence(text string) string {
 	return text + "."
 }
 
-// advise adds the command that mends it, as it was tried.
+// advise adds the suggested repair to the headline.
 func (f *frame) advise(a *session.Advice) {
 	if a == nil || !f.wrong || f.drill.Hides() {
 		return
@@ -110,7 +111,7 @@ func (f *frame) advise(a *session.Advice) {
 	}
 	var with []string
 	for _, form := range f.headline[:max(len(f.headline)-1, 1)] { // the last one does not say whom it hits
-		press := form + " Press a: " + cmp.Or(a.Says, a.Command)
+		press := form + " Press a: " + cmp.Or(a.Summary, a.Command)
 		with = append(with, press+" ("+what+").", press+".")
 	}
 	f.headline = append(with, f.headline...)
@@ -127,7 +128,7 @@ func (f *frame) expect() {
 	}
 	steps := slices.ContainsFunc(f.next, func(c story.Coming) bool { return c.Act })
 	now := slices.Concat(f.effects, f.faults)
-	off := func(t *story.Trouble) bool { return t.Fault == story.PowerOff }
+	off := func(t *story.Trouble) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
 	effects, faults := story.Troubles(f.whole, f.whole, !f.drill.Hides())
 	for _, t := range append(effects, faults...) {
 		why := "after " + clock(played)

@@ -190,7 +190,7 @@ func (f *frame) faultsNow(target string, machines []string) string {
 	verbs := "lose-disk"
 	for _, m := range machines {
 		verbs += map[bool]string{true: " crash reboot pause isolate slow-disk full-disk skew-clock", false: " start"}[f.on(m)]
-		if f.state("fault", m) != "" {
+		if len(f.current(story.FaultChange, m).Faults) > 0 {
 			verbs += " heal"
 		}
 	}

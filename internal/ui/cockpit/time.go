@@ -180,7 +180,7 @@ func (c *Cockpit) jump(key string) {
 		return
 	}
 	c.message = "Nothing happens in the next " + clock(c.session.Ahead()) + "."
-	if c.session.Drill == nil && !slices.Contains(c.frame().those("machine", "down"), c.selected().name) {
+	if c.session.Drill == nil && c.frame().state(story.PowerChange, c.selected().name) != story.MachineDown {
 		c.message += " b breaks the chosen row."
 	}
 }

@@ -98,11 +98,22 @@ func (f *frame) machinesView(width int) []line {
 		if !r.machine {
 			continue
 		}
-		power, node := map[bool]string{true: "on", false: "OFF"}[f.on(r.name)], f.state("node", r.name)
-		node = cmp.Or(map[string]string{"True": "Ready", "False": "NotReady", "Unknown": "NotReady"}[node], node, "-")
+		power := "OFF"
+		if f.on(r.name) {
+			power = "on"
+		}
+		node := "-"
+		switch f.state(story.NodeChange, r.name) {
+		case story.NodeReady:
+			node = "Ready"
+		case story.NodeNotReady, story.NodeUnknown:
+			node = "NotReady"
+		case story.NodeDeleted:
+			node = "Deleted"
+		}
 		does := strings.TrimPrefix(joined(cmp.Or(r.wide, r.state), r.pods), "off") // as in the column POWER
 		lines = append(lines, line{object: r.object, tone: toneOf(r.wrong), cells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, clock(f.time(f.states.At("machine", r.name, f.now).T)), node, strings.TrimSpace(does)}})
+			power, clock(f.time(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
 	}
 	return aligned(lines, width)
 }
@@ -246,7 +257,7 @@ func (f *frame) troubled(o api.Object) bool {
 	case *corev1.Pod:
 		return o.Status.Phase != corev1.PodSucceeded && (f.really(o) != "runs" || story.WaitsFor(o) != "")
 	case *corev1.Node:
-		return f.state("node", o.Name) != "True"
+		return f.state(story.NodeChange, o.Name) != story.NodeReady
 	case *coordinationv1.Lease:
 		_, ends := f.renewed(o)
 		return ends == "ENDED"

@@ -141,16 +141,17 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 		cost := story.Outcome{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
 		c.Figures = append(c.Figures, figure{cost, true})
 	}
-	count := func(run *story.Run, what, but string) (n float64) {
+	count := func(run *story.Run, counts func(story.Change) bool) (n float64) {
 		for _, change := range run.Changes {
-			if change.What == what && change.T > run.Start && change.State != but {
+			if change.T > run.Start && counts(change) {
 				n++
 			}
 		}
 		return n
 	}
 	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/calmFor.Minutes())
-	add("changes of leaders in 5 minutes", count(played, "leader", ""))
+	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
+	add("changes of leaders in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
 		return
 	}
@@ -158,7 +159,8 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
 		Run: strings.ReplaceAll(interruptions, "WORKER", s.Spec.Workers[0].Name)}}
 	played = cli.Got(story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look}))
-	add("false alarms (of 5)", count(played, "node", "True"))
+	nodeLost := func(c story.Change) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
+	add("false alarms (of 5)", count(played, nodeLost))
 }
 
 // sweepText writes a column for each combination of values, in several tables if the columns do not fit.

@@ -5,6 +5,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/hardware"
 )
 
 // World is the true state of a cluster, as nobody inside it can know it. What it returns must not be changed; it holds
@@ -121,8 +122,8 @@ type Machine struct {
 	// Releases of Kubernetes' components that run on it, by name; of several instances the oldest. Images, packages and
 	// the API may say another one.
 	Releases  map[string]string
-	Addresses []string // names of the shared addresses that it has
-	Wrong     []string // the faults that it has now, of its network, disk, clock and services
+	Addresses []string        // names of the shared addresses that it has
+	Faults    hardware.Faults // what is wrong now with its network, disk, clock and services
 }
 
 // Victim is a machine that a lasting fault has hit.

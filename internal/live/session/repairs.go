@@ -1,0 +1,252 @@
+package session
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
+)
+
+// Repair is a command that may fix the cluster. Whether it does is found out by trying it.
+type Repair struct {
+	Command string
+	Summary string // describes a long command; empty if the command is short enough to show
+	cost    repairCost
+}
+
+// repairCost says how invasive a repair is. Among repairs that help equally, the cheapest is suggested.
+type repairCost int
+
+const (
+	costNone    repairCost = iota // nothing is lost
+	costReplace                   // pods or configuration files are replaced
+	costRevert                    // a change that somebody wanted is given up
+)
+
+// repairs returns the commands that are worth trying in the current state of the cluster.
+func (r *Run) repairs() []Repair {
+	f := &repairFinder{world: r.run.Cluster.World(), cluster: r.run.Scenario.Spec}
+	f.undoSteps(r.run.SoFar().Steps)
+	f.startMachines()
+	f.clearFaults()
+	f.repairNodes()
+	f.disarmEtcd()
+	f.repairControlPlane()
+	f.repairDeployments()
+	return f.repairs
+}
+
+// repairFinder collects candidate repairs. Their order matters: of two equally good ones, the first is suggested.
+type repairFinder struct {
+	world   truth.World
+	cluster *spec.Cluster
+	repairs []Repair
+}
+
+// add appends a repair unless its command is already listed.
+func (f *repairFinder) add(repair Repair) {
+	if !slices.ContainsFunc(f.repairs, func(r Repair) bool { return r.Command == repair.Command }) {
+		f.repairs = append(f.repairs, repair)
+	}
+}
+
+// The typed commands that undoSteps can reverse.
+var (
+	moveCommand  = regexp.MustCompile(`^(ssh \S+ )?mv (\S*/)([^/\s]+) (\S*/)$`)
+	taintCommand = regexp.MustCompile(`^kubectl taint .*[^-]$`)
+)
+
+// undoSteps moves files back and removes taints that earlier commands added.
+func (f *repairFinder) undoSteps(steps []runner.StepResult) {
+	for _, step := range steps {
+		command := strings.TrimSpace(step.Command)
+		if match := moveCommand.FindStringSubmatch(command); match != nil {
+			ssh, fromDir, file, toDir := match[1], match[2], match[3], match[4]
+			f.add(Repair{Command: ssh + "mv " + toDir + file + " " + fromDir, Summary: "move " + file + " back"})
+		}
+		if taintCommand.MatchString(command) {
+			f.add(Repair{Command: command + "-"})
+		}
+	}
+}
+
+// startMachines powers on all machines that are off and, if there are only a few, each of them alone.
+func (f *repairFinder) startMachines() {
+	const maxSingleStarts = 3 // Each candidate costs a simulation.
+	var off []string
+	for _, m := range f.world.Machines() {
+		if !m.Up {
+			off = append(off, m.Name)
+		}
+	}
+	if len(off) == 0 {
+		return
+	}
+	f.add(Repair{Command: "fault start " + strings.Join(off, " ")})
+	if len(off) <= maxSingleStarts {
+		for _, name := range off {
+			f.add(Repair{Command: "fault start " + name})
+		}
+	}
+}
+
+// clearFaults starts stopped services and heals networks, disks and clocks.
+func (f *repairFinder) clearFaults() {
+	for _, m := range f.world.Machines() {
+		if !m.Up {
+			continue
+		}
+		for _, fault := range f.world.Inspect(m.Name).Faults {
+			switch fault.Kind {
+			case hardware.FaultServiceStopped:
+				f.add(Repair{Command: "ssh " + m.Name + " systemctl start " + fault.Process})
+			case hardware.FaultMachinePaused, hardware.FaultProcessPaused, hardware.FaultCertificateExpired:
+				// "fault heal" does not end these.
+			default:
+				f.add(Repair{Command: "fault heal"})
+			}
+		}
+	}
+}
+
+// repairNodes restarts the kubelets of NotReady nodes on healthy machines, and uncordons nodes.
+func (f *repairFinder) repairNodes() {
+	var cordoned []string
+	for _, object := range f.world.Objects(api.Nodes) {
+		node := object.(*corev1.Node)
+		machine := f.world.Inspect(node.Name)
+		if machine.Up && len(machine.Faults) == 0 && story.Readiness(node) != story.NodeReady {
+			f.add(Repair{Command: "ssh " + node.Name + " systemctl restart kubelet"})
+		}
+		if node.Spec.Unschedulable {
+			cordoned = append(cordoned, node.Name)
+		}
+	}
+	if len(cordoned) > 0 {
+		f.add(Repair{Command: "kubectl uncordon " + strings.Join(cordoned, " ")})
+	}
+}
+
+const disarmScript = "export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379" +
+	" ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt" +
+	" ETCDCTL_CERT=/etc/kubernetes/pki/etcd/peer.crt" +
+	" ETCDCTL_KEY=/etc/kubernetes/pki/etcd/peer.key; " +
+	"R=$(etcdctl endpoint status -w json | jq .[0].Status.header.revision); " +
+	"etcdctl compact $R; " +
+	"etcdctl defrag --command-timeout=60s; " +
+	"etcdctl alarm disarm"
+
+// disarmEtcd frees space on the first running member that has an alarm, and clears the alarm.
+func (f *repairFinder) disarmEtcd() {
+	for _, member := range f.world.Etcd().Members {
+		if member.Up && member.Alarm != "" {
+			f.add(Repair{
+				Command: "ssh " + member.Machine + " '" + disarmScript + "'",
+				Summary: "compact, defrag and disarm etcd",
+			})
+			return
+		}
+	}
+}
+
+// renewScript renews the certificates and restarts the static pods, so that they load the new ones.
+const renewScript = "kubeadm certs renew all; " +
+	"mkdir off; " +
+	"mv /etc/kubernetes/manifests/*.yaml off/; " +
+	"sleep 30; " +
+	"mv off/*.yaml /etc/kubernetes/manifests/"
+
+// repairControlPlane lets kubeadm rewrite the manifests of components that do not run, and renew certificates.
+func (f *repairFinder) repairControlPlane() {
+	if f.cluster.Install != spec.Kubeadm {
+		return
+	}
+	for _, server := range f.world.APIReady() {
+		name := server.Machine
+		machine := f.world.Inspect(name)
+		hasOtherFault := slices.ContainsFunc(machine.Faults, func(fault hardware.Fault) bool {
+			return fault.Kind != hardware.FaultCertificateExpired
+		})
+		if !machine.Up || hasOtherFault {
+			continue
+		}
+		for _, component := range []string{"apiserver", "controller-manager", "scheduler"} {
+			if !slices.Contains(machine.Processes, "kube-"+component) {
+				f.add(Repair{
+					Command: "ssh " + name + " kubeadm init phase control-plane " + component,
+					Summary: "write the manifest of kube-" + component + " again",
+					cost:    costReplace,
+				})
+			}
+		}
+		if f.cluster.Topology != spec.External && !slices.Contains(machine.Processes, "etcd") {
+			f.add(Repair{
+				Command: "ssh " + name + " kubeadm init phase etcd local",
+				Summary: "write the manifest of etcd on " + name + " again",
+				cost:    costReplace,
+			})
+		}
+		if !server.Ready || len(f.world.Leaders("kube-controller-manager")) == 0 {
+			f.add(Repair{
+				Command: fmt.Sprintf("ssh %s '%s'; scp %s:/etc/kubernetes/admin.conf ~/.kube/config", name, renewScript, name),
+				Summary: "renew the certificates of " + name,
+				cost:    costReplace,
+			})
+		}
+	}
+}
+
+// repairDeployments rolls back or restarts incomplete Deployments, and scales up those that block a drain.
+func (f *repairFinder) repairDeployments() {
+	for _, object := range f.world.Objects(api.Deployments) {
+		d := object.(*appsv1.Deployment)
+		if d.Namespace == metav1.NamespaceSystem {
+			continue
+		}
+		namespace := In(d.Namespace)
+		if !rolloutComplete(d) {
+			if d.Status.UpdatedReplicas < d.Status.Replicas || d.Generation > 1 {
+				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: costRevert})
+			}
+			f.add(Repair{Command: "kubectl rollout restart deployment " + d.Name + namespace, cost: costReplace})
+		}
+		if f.blockedByPDB(d) {
+			command := fmt.Sprintf("kubectl scale deployment %s --replicas=%d%s", d.Name, *d.Spec.Replicas+1, namespace)
+			f.add(Repair{Command: command, cost: costReplace})
+		}
+	}
+}
+
+// rolloutComplete reports whether a Deployment has exactly the desired pods, all of them updated and available.
+func rolloutComplete(d *appsv1.Deployment) bool {
+	desired := *d.Spec.Replicas
+	return d.Status.AvailableReplicas >= desired && d.Status.UpdatedReplicas >= desired && d.Status.Replicas <= desired
+}
+
+// blockedByPDB reports whether a PodDisruptionBudget allows no eviction of a Deployment's pods.
+func (f *repairFinder) blockedByPDB(d *appsv1.Deployment) bool {
+	for _, object := range f.world.Objects(api.PodDisruptionBudgets) {
+		pdb := object.(*policyv1.PodDisruptionBudget)
+		if pdb.Namespace != d.Namespace || pdb.Status.DisruptionsAllowed != 0 {
+			continue
+		}
+		selector, err := metav1.LabelSelectorAsSelector(pdb.Spec.Selector)
+		if err == nil && selector.Matches(labels.Set(d.Spec.Template.Labels)) {
+			return true
+		}
+	}
+	return false
+}

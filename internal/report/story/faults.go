@@ -1,0 +1,165 @@
+package story
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"ksim/sim/hardware"
+)
+
+// faultDescription holds the wording of one kind of fault, and the trace events that inject it. The texts may contain
+// the placeholders of expandFault. Nothing parses them, so they can be reworded freely.
+type faultDescription struct {
+	label    string   // is shown beside a machine's name
+	sentence string   // has the machines as its subject; {singular|plural} depends on their number
+	detail   string   // follows the sentence in parentheses if there is room
+	events   []string // the reasons of the events that cause the fault
+}
+
+var (
+	powerEvents     = []string{"MachineCrashed", "MachineRebooting", "MachineStarted", "DiskLost"}
+	partitionEvents = []string{"NetworkPartitioned"}
+)
+
+var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
+	hardware.FaultPoweredOff: {
+		label:    "off",
+		sentence: "$machines {is|are} off",
+		events:   powerEvents,
+	},
+	hardware.FaultBooting: {
+		label:    "booting",
+		sentence: "$machines {is|are} booting",
+		events:   powerEvents,
+	},
+	hardware.FaultShuttingDown: {
+		label:    "shutting down",
+		sentence: "$machines {is|are} shutting down",
+		events:   powerEvents,
+	},
+	hardware.FaultMachinePaused: {
+		label:    "stands still",
+		sentence: "$machines {is|are} paused",
+		events:   []string{"MachinePaused"},
+	},
+	hardware.FaultProcessPaused: {
+		label:    "paused $process",
+		sentence: "$process on $machines is paused",
+		events:   []string{"ProcessPaused"},
+	},
+	hardware.FaultServiceStopped: {
+		label:    "stopped $process",
+		sentence: "$process on $machines is stopped",
+	},
+	hardware.FaultEtcdFailing: {
+		label:    "failing etcd",
+		sentence: "etcd on $machines does not $startOrRun",
+		detail:   "$message",
+	},
+	hardware.FaultCertificateExpired: {
+		label:    "expired certificate",
+		sentence: "the {API server's certificate|API servers' certificates} on $machines {has|have} expired",
+	},
+	hardware.FaultIsolated: {
+		label:    "cut off from every machine",
+		sentence: "$machines {is|are} cut off from every machine",
+		events:   []string{"MachineIsolated"},
+	},
+	hardware.FaultPartitioned: {
+		label:    "cut off from $peers",
+		sentence: "$machines {is|are} cut off from other machines",
+		events:   partitionEvents,
+	},
+	hardware.FaultInboundCut: {
+		label:    "hears nothing from $peers",
+		sentence: "$machines hears nothing from $peers",
+		events:   partitionEvents,
+	},
+	hardware.FaultOutboundCut: {
+		label:    "sends nothing to $peers",
+		sentence: "$machines sends nothing to $peers",
+		events:   partitionEvents,
+	},
+	hardware.FaultLossyLink: {
+		label:    "lossy link to $peers: $loss",
+		sentence: "$machines has a lossy link to $peers",
+		detail:   "$loss",
+		events:   []string{"LinkLossy"},
+	},
+	hardware.FaultSlowLink: {
+		label:    "slow link to $peers: $delay more",
+		sentence: "$machines has a slow link to $peers",
+		detail:   "$delay more",
+		events:   []string{"LinkSlowed"},
+	},
+	hardware.FaultDiskFull: {
+		label:    "full disk",
+		sentence: "the disk of $machines is full",
+		events:   []string{"DiskFull"},
+	},
+	hardware.FaultSlowDisk: {
+		label:    "slow disk: $delay each fsync$longTail",
+		sentence: "an fsync on $machines takes $delay$longTail",
+		events:   []string{"DiskSlowed"},
+	},
+	hardware.FaultClockSkew: {
+		label:    "wrong clock: $skew",
+		sentence: "the clock of $machines is wrong by $skew",
+		events:   []string{"ClockJumped"},
+	},
+}
+
+// expandFault replaces the placeholders in a text of faultDescriptions with the details of a fault.
+func expandFault(text string, fault hardware.Fault, machines string) string {
+	return os.Expand(text, func(placeholder string) string {
+		switch placeholder {
+		case "machines":
+			return machines
+		case "process":
+			return fault.Process
+		case "peers":
+			return strings.Join(fault.Peers, ", ")
+		case "delay":
+			return fault.Delay.String()
+		case "loss":
+			return fmt.Sprintf("%d %%", fault.LossPercent)
+		case "skew":
+			return fmt.Sprintf("%+d s", int(fault.Skew.Seconds()))
+		case "message":
+			return fault.Message
+		case "longTail":
+			if fault.LongTail {
+				return ", often more"
+			}
+			return ""
+		case "startOrRun":
+			if fault.Message != "" {
+				return "start"
+			}
+			return "run"
+		}
+		panic("unknown placeholder $" + placeholder + " in the description of a fault")
+	})
+}
+
+// FaultLabel describes the faults of one machine without naming it: "full disk; wrong clock: +90 s".
+func FaultLabel(faults ...hardware.Fault) string {
+	labels := make([]string, len(faults))
+	for i, fault := range faults {
+		labels[i] = expandFault(faultDescriptions[fault.Kind].label, fault, "")
+	}
+	return strings.Join(labels, "; ")
+}
+
+// describeFault says that machines have a fault. The full form is "cp-2 has a slow link to cp-1 (50ms more)". The brief
+// form omits the parentheses, and counts the machines if their names are too long.
+func describeFault(fault hardware.Fault, machines []string) (full, brief string) {
+	description := faultDescriptions[fault.Kind]
+	sentence := Say(len(machines), description.sentence)
+	full = expandFault(sentence, fault, Names(machines))
+	if detail := expandFault(description.detail, fault, ""); detail != "" {
+		full += " (" + detail + ")"
+	}
+	return full, expandFault(sentence, fault, Several(machines))
+}

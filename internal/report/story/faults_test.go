@@ -1,0 +1,58 @@
+package story
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"ksim/sim/hardware"
+)
+
+func TestEveryKindOfFaultHasAWording(t *testing.T) {
+	for kind := hardware.NoFault + 1; kind < hardware.NumFaultKinds; kind++ {
+		fault := hardware.Fault{Kind: kind}
+		full, brief := describeFault(fault, []string{"cp-1"})
+		assert.Contains(t, full, "cp-1", "kind %d", kind)
+		assert.Contains(t, brief, "cp-1", "kind %d", kind)
+		assert.NotEmpty(t, FaultLabel(fault), "kind %d", kind)
+	}
+}
+
+func TestFaultsAreDescribedWithTheirDetails(t *testing.T) {
+	peer := []string{"cp-2"}
+	for _, test := range []struct {
+		fault       hardware.Fault
+		label, full string
+	}{
+		{
+			hardware.Fault{Kind: hardware.FaultSlowLink, Peers: peer, Delay: 50 * time.Millisecond},
+			"slow link to cp-2: 50ms more",
+			"cp-1 has a slow link to cp-2 (50ms more)",
+		},
+		{
+			hardware.Fault{Kind: hardware.FaultLossyLink, Peers: peer, LossPercent: 20},
+			"lossy link to cp-2: 20 %",
+			"cp-1 has a lossy link to cp-2 (20 %)",
+		},
+		{
+			hardware.Fault{Kind: hardware.FaultSlowDisk, Delay: time.Second, LongTail: true},
+			"slow disk: 1s each fsync, often more",
+			"an fsync on cp-1 takes 1s, often more",
+		},
+		{
+			hardware.Fault{Kind: hardware.FaultClockSkew, Skew: 90 * time.Second},
+			"wrong clock: +90 s",
+			"the clock of cp-1 is wrong by +90 s",
+		},
+		{
+			hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: "$DIR is missing"},
+			"failing etcd",
+			"etcd on cp-1 does not start ($DIR is missing)",
+		},
+	} {
+		full, _ := describeFault(test.fault, []string{"cp-1"})
+		assert.Equal(t, test.full, full)
+		assert.Equal(t, test.label, FaultLabel(test.fault))
+	}
+}

@@ -1,0 +1,165 @@
+package hardware
+
+import (
+	"slices"
+	"time"
+)
+
+// FaultKind identifies what is wrong with a machine.
+type FaultKind int
+
+// The kinds of faults. The comments name the fields of Fault that each kind uses.
+const (
+	NoFault FaultKind = iota
+
+	// Machine.Faults reports these.
+
+	FaultMachinePaused // the whole machine is frozen, like a suspended VM
+	FaultProcessPaused // Process got SIGSTOP
+	FaultIsolated      // no packets reach or leave the machine
+	FaultPartitioned   // no packets pass between the machine and Peers
+	FaultInboundCut    // packets from Peers are dropped
+	FaultOutboundCut   // packets to Peers are dropped
+	FaultLossyLink     // the link to Peers[0] drops LossPercent of the packets
+	FaultSlowLink      // the link to Peers[0] adds Delay
+	FaultDiskFull      // no space is left on the disk
+	FaultSlowDisk      // an fsync takes Delay, and often longer if LongTail is set
+	FaultClockSkew     // the clock is off by Skew
+
+	// The cluster adds these, because it knows what is installed on the machine.
+
+	FaultBooting            // the machine has power but has not finished booting
+	FaultShuttingDown       // the machine is stopping its services
+	FaultServiceStopped     // the systemd service Process should run but does not
+	FaultCertificateExpired // the API server's certificate has expired
+
+	// Reports add these when they diagnose a run.
+
+	FaultPoweredOff  // the machine has no power
+	FaultEtcdFailing // the etcd member is down, with Message if it logged one, and no other fault explains it
+
+	// NumFaultKinds is the number of kinds, including NoFault.
+	NumFaultKinds
+)
+
+// Fault is one thing that is wrong with a machine. Only observers see faults; simulated programs notice their effects.
+// Kind determines which of the other fields are set.
+type Fault struct {
+	Kind        FaultKind
+	Process     string
+	Peers       []string // the machines at the other end of a network fault
+	Delay       time.Duration
+	LongTail    bool
+	LossPercent int
+	Skew        time.Duration // in whole seconds; positive if the clock is ahead
+	Message     string        // for display only
+}
+
+// Equal reports whether two faults have the same kind and details.
+func (f Fault) Equal(other Fault) bool {
+	return f.sameExceptPeers(other) && slices.Equal(f.Peers, other.Peers)
+}
+
+// Includes reports whether f is the same fault as other, possibly toward additional peers.
+func (f Fault) Includes(other Fault) bool {
+	for _, peer := range other.Peers {
+		if !slices.Contains(f.Peers, peer) {
+			return false
+		}
+	}
+	return f.sameExceptPeers(other)
+}
+
+func (f Fault) sameExceptPeers(other Fault) bool {
+	return f.Kind == other.Kind && f.Process == other.Process && f.Delay == other.Delay &&
+		f.LongTail == other.LongTail && f.LossPercent == other.LossPercent && f.Skew == other.Skew &&
+		f.Message == other.Message
+}
+
+// Faults lists everything that is wrong with one machine.
+type Faults []Fault
+
+// Has reports whether the list contains a fault of any of the given kinds.
+func (faults Faults) Has(kinds ...FaultKind) bool {
+	return slices.ContainsFunc(faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// Includes reports whether any fault in the list includes the given one.
+func (faults Faults) Includes(fault Fault) bool {
+	return slices.ContainsFunc(faults, func(f Fault) bool { return f.Includes(fault) })
+}
+
+// Pauses reports whether the named process is paused, alone or with its whole machine.
+func (faults Faults) Pauses(process string) bool {
+	return faults.Has(FaultMachinePaused) || faults.Includes(Fault{Kind: FaultProcessPaused, Process: process})
+}
+
+// Faults returns the current faults of the machine's processes, network, disk and clock.
+func (m *Machine) Faults() Faults {
+	var faults Faults
+	if m.frozen {
+		faults = append(faults, Fault{Kind: FaultMachinePaused})
+	}
+	for _, p := range m.processes {
+		if p.stopped {
+			faults = append(faults, Fault{Kind: FaultProcessPaused, Process: p.Name})
+		}
+	}
+	faults = append(faults, m.dc.net.machineFaults(m)...)
+	if m.disk.full {
+		faults = append(faults, Fault{Kind: FaultDiskFull})
+	}
+	if longTail := m.disk.slowTail != nil; longTail || m.disk.slow > 0 {
+		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slow, LongTail: longTail})
+	}
+	if skew := m.clock.skew.Truncate(time.Second); skew != 0 {
+		faults = append(faults, Fault{Kind: FaultClockSkew, Skew: skew})
+	}
+	return faults
+}
+
+// machineFaults returns the faults of the links between m and other machines, partitions first.
+func (n *network) machineFaults(m *Machine) Faults {
+	if m.isolated {
+		return Faults{{Kind: FaultIsolated}}
+	}
+	if n.cuts == 0 && len(n.faults) == 0 {
+		return nil
+	}
+	partitioned := Fault{Kind: FaultPartitioned}
+	outbound := Fault{Kind: FaultOutboundCut}
+	inbound := Fault{Kind: FaultInboundCut}
+	var degraded Faults
+	for _, peer := range n.dc.machines {
+		if peer == m || peer.isolated { // An isolated peer reports that fault itself.
+			continue
+		}
+		cutOut, cutIn := n.cut(m, peer), n.cut(peer, m)
+		switch {
+		case cutOut && cutIn:
+			partitioned.Peers = append(partitioned.Peers, peer.Name)
+		case cutOut:
+			outbound.Peers = append(outbound.Peers, peer.Name)
+		case cutIn:
+			inbound.Peers = append(inbound.Peers, peer.Name)
+		}
+		link := n.fault(m, peer)
+		if link == nil {
+			continue
+		}
+		if link.lossPerMillion > 0 {
+			percent := int(link.lossPerMillion / 10_000)
+			degraded = append(degraded, Fault{Kind: FaultLossyLink, Peers: []string{peer.Name}, LossPercent: percent})
+		}
+		if link.slow > 0 {
+			degraded = append(degraded, Fault{Kind: FaultSlowLink, Peers: []string{peer.Name}, Delay: link.slow})
+		}
+	}
+	var faults Faults
+	for _, cut := range []Fault{partitioned, outbound, inbound} {
+		if len(cut.Peers) > 0 {
+			faults = append(faults, cut)
+		}
+	}
+	return append(faults, degraded...)
+}
