@@ -60,18 +60,6 @@ func SafeEncodeString(text string) string {
 // NewUID draws a random (version 4) UUID.
 func NewUID(s *sim.Stream) types.UID { return types.UID(NewUUID(s)) }
 
-// Origin describes the cluster that a simulation was copied from.
-type Origin struct {
-	// UIDs lists the UIDs of its objects. New objects must avoid them: if ksim made them, the same seed repeats them.
-	UIDs map[types.UID]bool
-}
-
-// OriginOf returns the origin of a simulation. It is empty for a new cluster.
-func OriginOf(k *sim.Kernel) *Origin {
-	type key struct{}
-	return k.Memo(key{}, func() any { return &Origin{} }).(*Origin)
-}
-
 // NewUUID draws a random (version 4) UUID as text.
 func NewUUID(s *sim.Stream) string {
 	const digits = "0123456789abcdef"

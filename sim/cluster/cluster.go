@@ -13,6 +13,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
+	"ksim/sim/controlplane/apiserver"
 	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
 	"ksim/sim/node/kubelet"
@@ -35,6 +36,9 @@ type Cluster struct {
 	world    *world
 	skew     *skew
 	tools    containerd.Tools // in containers
+
+	registry   containerd.Registry
+	apiServers *apiserver.Family
 }
 
 // host is a machine of the cluster with what was installed on it.
@@ -66,6 +70,7 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 		LatencyP99: s.Network.LatencyP99, BetweenZonesP99: s.Network.BetweenZonesP99})
 	c.faults, c.world = newFaults(c), newWorld(c)
 	c.dc.Filter(c.filter)
+	c.apiServers = apiserver.NewFamily(k)
 	c.skew = &skew{cluster: c, told: map[breach]bool{}}
 	for _, m := range s.Machines() {
 		c.hosts = append(c.hosts, c.addHost(m))
@@ -123,7 +128,7 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.Kubeadm {
 		h.runtime = containerd.New(h.machine, containerd.Options{Programs: c.containerProgram, Missing: missingImage,
 			Entrypoint: c.entrypoint, Unplayed: c.unplayed, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
-			OnChange: func() { c.world.changes.Touch(truth.Machines) }})
+			Registry: &c.registry, OnChange: func() { c.world.changes.Touch(truth.Machines) }})
 	}
 	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminProxy {
 		h.proxy = kubeproxy.NewTable(h.machine)
@@ -200,6 +205,9 @@ func (c *Cluster) Systemd(machine string) *systemd.Manager {
 	}
 	return nil
 }
+
+// Registry implements admin.Installed.
+func (c *Cluster) Registry() *containerd.Registry { return &c.registry }
 
 // Containerd returns the container runtime of a machine, nil if it has none.
 func (c *Cluster) Containerd(machine string) *containerd.Runtime {

@@ -10,7 +10,6 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/packages"
-	"ksim/sim/controlplane/apiserver"
 	"ksim/sim/controlplane/controllers"
 	"ksim/sim/controlplane/scheduler"
 	"ksim/sim/hardware"
@@ -38,7 +37,7 @@ func (c *Cluster) programs(r *api.Release, etcd string) map[string]systemd.Progr
 		"etcd": func(p *hardware.Process, argv []string) {
 			raft.Main(p, append([]string{"--ksim-version=" + etcd}, argv...))
 		},
-		"kube-apiserver":          component("kube-apiserver", apiserver.Main),
+		"kube-apiserver":          component("kube-apiserver", c.apiServers.Main),
 		"kube-controller-manager": component("kube-controller-manager", controllers.Main),
 		"kube-scheduler":          component("kube-scheduler", scheduler.Main),
 	}

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/node/kubelet"
 	"ksim/sim/raft"
@@ -18,7 +17,7 @@ import (
 // restore gives every member of etcd the data directory that a restore leaves there, and every node the files that pods
 // mount of it.
 func (c *Cluster) restore() error {
-	api.OriginOf(c.kernel).UIDs = c.spec.Restored.UIDs
+	c.apiServers.ReserveUIDs(c.spec.Restored.UIDs)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
 		for _, key := range c.spec.Restored.Keys {
 			if !yield(key.Name, key.Value) {

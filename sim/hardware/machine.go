@@ -50,6 +50,8 @@ type Datacenter struct {
 	groups    map[string][]member // of multicast
 	names     map[string]*dnsName
 	steered   map[string]Steering // by address
+
+	volumes map[string]*Machine // the machine that attached each volume last, by the volume's directory
 }
 
 // NetworkConfig says how the network behaves without faults. Times are one-way.
@@ -76,7 +78,7 @@ type MachineSpec struct {
 // New makes an empty data centre.
 func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
 	d := &Datacenter{kernel: k, onChange: func() {}, byName: map[string]*Machine{}, hidden: map[string]*Machine{},
-		subnets: map[netip.Prefix]*Machine{}}
+		subnets: map[netip.Prefix]*Machine{}, volumes: map[string]*Machine{}}
 	d.net = newNetwork(d, config)
 	return d
 }

@@ -50,6 +50,7 @@ func (l *lab) Faults() Faults                                                 { 
 func (l *lab) Systemd(string) *systemd.Manager                                { return nil }
 func (l *lab) Rules(string) *kubeproxy.Table                                  { return nil }
 func (l *lab) Capacity(string) corev1.ResourceList                            { return nil }
+func (l *lab) Registry() *containerd.Registry                                 { return &containerd.Registry{} }
 func (l *lab) Containerd(string) *containerd.Runtime                          { return nil }
 func (l *lab) Client(*hardware.Process, controlplane.ClientConfig) api.Client { panic("no API here") }
 func (l *lab) Changes() *truth.Changes                                        { return &truth.Changes{} }

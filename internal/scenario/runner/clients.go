@@ -15,7 +15,8 @@ import (
 func (r *Run) Clients() *gateway.Clients {
 	if r.clients == nil {
 		release, _ := api.ParseRelease(r.Scenario.Release()) // it has been checked
-		r.clients = gateway.New(r.Cluster.Machine(spec.Admin), protocols(release, r.Cluster.Spec().ControlPlanes > 0))
+		served := protocols(release, r.Cluster.Spec().ControlPlanes > 0, r.Cluster.Registry())
+		r.clients = gateway.New(r.Cluster.Machine(spec.Admin), served)
 	}
 	return r.clients
 }

@@ -7,10 +7,11 @@ import (
 	"ksim/sim/gateway"
 	"ksim/sim/gateway/etcdapi"
 	"ksim/sim/gateway/kubeapi"
+	"ksim/sim/node/containerd"
 )
 
 // protocols are what real clients can speak.
-func protocols(release *api.Release, apiServers bool) map[string]gateway.Protocol {
-	return map[string]gateway.Protocol{gateway.Kubernetes: kubeapi.Protocol,
+func protocols(release *api.Release, apiServers bool, registry *containerd.Registry) map[string]gateway.Protocol {
+	return map[string]gateway.Protocol{gateway.Kubernetes: kubeapi.Protocol(registry),
 		gateway.Etcd: etcdapi.Protocol(release, apiServers)}
 }

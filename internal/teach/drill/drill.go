@@ -14,7 +14,6 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
-	"ksim/sim/node/containerd"
 	"ksim/sim/shell"
 	"ksim/sim/shell/admin"
 )
@@ -189,7 +188,7 @@ func (d *Drill) stage() error {
 	d.prompt = &prompt{Cluster: d.Cluster, Awaiter: d.Cluster.(admin.Awaiter)}
 	err := d.Next(runner.Part{Expect: expectations(d.scenario.Harm), Length: d.Limit(), Cluster: d.prompt})
 	d.Session().Prompt = true
-	containerd.Settle(d.Kernel)
+	d.Cluster.Registry().Freeze()
 	return err
 }
 

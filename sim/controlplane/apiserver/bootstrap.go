@@ -126,7 +126,7 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	for _, o := range objects {
 		made := o.DeepCopyObject().(api.Object)
 		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, Valid: true,
-			Taken: s.origin.UIDs}
+			Taken: s.family.reservedUIDs}
 		if err := api.BeforeCreate(r, made, how); err != nil {
 			return false
 		}

@@ -238,7 +238,7 @@ type bench struct {
 	k       *sim.Kernel
 	dc      *hardware.Datacenter
 	etcd    *fakeEtcd
-	family  *family
+	family  *Family
 	server  *hardware.Process
 	user    *hardware.Process
 	client  api.Client
@@ -251,7 +251,7 @@ func newBenchOf(t testing.TB, minor int, argv ...string) *bench {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	b := &bench{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond}),
-		etcd: newFakeEtcd(k), family: newFamily(k), release: api.ReleaseOf(minor)}
+		etcd: newFakeEtcd(k), family: NewFamily(k), release: api.ReleaseOf(minor)}
 	b.family.connect = b.etcd.connect
 	for _, name := range []string{"cp-1", "worker-1"} {
 		b.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()

@@ -11,17 +11,18 @@ import (
 	"ksim/sim/api/managed"
 )
 
-// family is what the API servers of one simulation share: nothing that one could learn from another, only what saves
-// the simulator work (decoded objects) and what the trace needs (who is about to write what).
-type family struct {
-	kernel  *sim.Kernel
-	codec   *api.Codec
-	managed *managed.Sizes
-	owners  *managed.Owners // stands for a part of what is stored
-	recents recents
-	intents map[string]*intent // by key: writes sent to etcd and not yet known to have happened, in order
-	connect func(*Server) etcdClient
-	refused map[types.UID]sim.EventID // pods whose eviction was refused, and the event that told of it first
+// Family is what the API servers of one cluster share. Most of it only saves work (decoded objects) or serves the trace
+// (who is about to write what). The managed fields of objects are real state: they are kept here instead of in etcd.
+type Family struct {
+	kernel       *sim.Kernel
+	codec        *api.Codec
+	managed      *managed.Sizes
+	owners       *managed.Owners    // stands for a part of what is stored
+	reservedUIDs map[types.UID]bool // see ReserveUIDs
+	recents      recents
+	intents      map[string]*intent // by key: writes sent to etcd and not yet known to have happened, in order
+	connect      func(*Server) etcdClient
+	refused      map[types.UID]sim.EventID // pods whose eviction was refused, and the event that told of it first
 
 	failingWebhooks map[string]sim.EventID // likewise, by the UID of the configuration and the name of the webhook
 
@@ -38,15 +39,15 @@ type intent struct {
 	sent sim.Time
 }
 
-// newFamily makes what the API servers of a simulation share.
-func newFamily(k *sim.Kernel) *family {
-	return &family{kernel: k, codec: api.CodecOf(k), managed: managed.NewSizes(), owners: managed.NewOwners(),
+// NewFamily makes what the API servers of a cluster share.
+func NewFamily(k *sim.Kernel) *Family {
+	return &Family{kernel: k, codec: api.CodecOf(k), managed: managed.NewSizes(), owners: managed.NewOwners(),
 		intents: map[string]*intent{}, connect: connectEtcd,
 		refused: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}}
 }
 
 // room returns memory for a value that is to be written.
-func (f *family) room() []byte {
+func (f *Family) room() []byte {
 	n := len(f.values)
 	if n == 0 {
 		return nil
@@ -60,23 +61,20 @@ func (f *family) room() []byte {
 const maxRooms, maxRoom = 1 << 6, 8 << 10
 
 // freed takes back the memory of a value that nobody knows any more.
-func (f *family) freed(value []byte) {
+func (f *Family) freed(value []byte) {
 	if len(f.values) < maxRooms && cap(value) <= maxRoom {
 		f.values = append(f.values, value)
 	}
 }
 
-type familyKey struct{}
-
-// familyOf returns what the API servers of a simulation share.
-func familyOf(k *sim.Kernel) *family {
-	return k.Memo(familyKey{}, func() any { return newFamily(k) }).(*family)
-}
+// ReserveUIDs keeps new objects from getting these UIDs. A cluster that is restored from a copy needs that: if ksim made
+// the copied objects, the same seed would repeat their UIDs.
+func (f *Family) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = uids }
 
 // begin notes a write before it is sent. Whoever learns of its revision first, this server by the answer or another one
 // by its watch, tells the trace: otherwise who acts on a watch event could have no cause, because events may overtake
 // the answer to the writer, and a write whose answer was lost would have none for ever.
-func (f *family) begin(in *intent) {
+func (f *Family) begin(in *intent) {
 	in.sent = f.kernel.Now()
 	last := f.intents[in.name]
 	if last == nil {
@@ -90,7 +88,7 @@ func (f *family) begin(in *intent) {
 }
 
 // end forgets a write that is known to have happened or not to have happened.
-func (f *family) end(in *intent) {
+func (f *Family) end(in *intent) {
 	first := f.intents[in.name]
 	if first != nil {
 		f.drop(in.name, first, func(other *intent) bool { return other == in })
@@ -98,7 +96,7 @@ func (f *family) end(in *intent) {
 }
 
 // forgetLost drops old writes that never had an answer. Each keeps the server that has sent it in memory.
-func (f *family) forgetLost() {
+func (f *Family) forgetLost() {
 	const old = time.Hour               // chosen: a write that is committed later only lacks its cause in the trace
 	for key, first := range f.intents { // any order: each key by itself
 		f.drop(key, first, func(in *intent) bool { return f.kernel.Now().Sub(in.sent) > old })
@@ -106,7 +104,7 @@ func (f *family) forgetLost() {
 }
 
 // drop takes intents out of the list of a key.
-func (f *family) drop(key string, first *intent, gone func(*intent) bool) {
+func (f *Family) drop(key string, first *intent, gone func(*intent) bool) {
 	kept := first
 	for at := &kept; *at != nil; {
 		if gone(*at) {
@@ -125,7 +123,7 @@ func (f *family) drop(key string, first *intent, gone func(*intent) bool) {
 
 // wrote tells the trace that a write made that revision, unless that is known; it returns the trace event.
 // An event that is older than the write made the same revision before etcd was restored.
-func (f *family) wrote(in *intent, revision int64) sim.EventID {
+func (f *Family) wrote(in *intent, revision int64) sim.EventID {
 	f.end(in)
 	if id := f.kernel.Trace().WriteOf(revision); id != 0 && f.kernel.Trace().TimeOf(id) >= in.sent {
 		return id
@@ -137,7 +135,7 @@ func (f *family) wrote(in *intent, revision int64) sim.EventID {
 
 // saw is told of every change of a key that a watch brings, from which revision to which; it returns the trace event of
 // the write that made it, 0 if no API server did. known is what the object is found by, if a writer has said it.
-func (f *family) saw(key string, value []byte, from, to int64) (id sim.EventID, known *names) {
+func (f *Family) saw(key string, value []byte, from, to int64) (id sim.EventID, known *names) {
 	id = f.kernel.Trace().WriteOf(to)
 	first := f.intents[key]
 	if first == nil {

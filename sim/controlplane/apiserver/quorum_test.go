@@ -34,6 +34,7 @@ func newPlane(t testing.TB, n int) *plane {
 	pl := &plane{bench: &bench{t: t, k: k, dc: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
 		members: map[string]*hardware.Process{}, servers: map[string]*hardware.Process{},
 		exits: map[string]hardware.ExitStatus{}, exitsAt: map[string]sim.Time{}}
+	pl.family = NewFamily(k)
 	for i := range n {
 		pl.dc.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("cp-%d", i+1), Fsync: time.Millisecond}).PowerOn()
 	}
@@ -70,7 +71,9 @@ func (pl *plane) startEtcd(i int) {
 func (pl *plane) startServer(i int, argv ...string) *hardware.Process {
 	name := fmt.Sprintf("cp-%d", i)
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12"}, argv...)
-	p := pl.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) { Main(p, argv, pl.release.Version()) })
+	p := pl.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) {
+		pl.family.Main(p, argv, pl.release.Version())
+	})
 	p.Wait(pl.k.Root(), func(s hardware.ExitStatus) { pl.exits[name], pl.exitsAt[name] = s, pl.k.Now() })
 	pl.servers[name] = p
 	return p

@@ -73,7 +73,7 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 		return nil, err
 	}
 	err := api.BeforeCreate(q.Resource, obj, api.CreateOptions{Namespace: q.Namespace, Now: q.server.now(),
-		Minor: q.server.release.Minor, Stream: q.server.random, Taken: q.server.origin.UIDs})
+		Minor: q.server.release.Minor, Stream: q.server.random, Taken: q.server.family.reservedUIDs})
 	if err == nil {
 		err = q.checkView(obj, nil)
 	}

@@ -31,11 +31,10 @@ type Server struct {
 	process     *hardware.Process
 	kernel      *sim.Kernel
 	scope       *sim.Scope
-	family      *family
+	family      *Family
 	release     *api.Release
 	options     options
 	random      *sim.Stream
-	origin      *api.Origin
 	machineName string
 	authority   string           // who has signed its certificate
 	podChecks   policy.Evaluator // of Pod Security; nil: not needed yet
@@ -118,21 +117,20 @@ func (v *View) note() {
 
 // Main is kube-apiserver of a version (v1.36.0), as a process runs it: argv is its arguments without the program's
 // name. A version that ksim does not know ends the process.
-func Main(p *hardware.Process, argv []string, version string) {
+func (f *Family) Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
-	f := familyOf(p.Kernel())
 	f.forgetLost()
 	f.start(p, release, argv)
 }
 
-func (f *family) start(p *hardware.Process, release *api.Release, argv []string) {
+func (f *Family) start(p *hardware.Process, release *api.Release, argv []string) {
 	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), family: f, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, doneHooks: map[string]bool{}}
-	s.random, s.origin = s.kernel.Rand(componentName+"/"+s.machineName), api.OriginOf(s.kernel)
+	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
 	flags := newFlags(&s.options, release.Minor)
 	if !flags.ParseOrExit(p, argv) {
 		return

@@ -35,6 +35,7 @@ import (
 // connection is a client's connection. It leads to one process of an API server for as long as it lasts.
 type connection struct {
 	*gateway.Connection
+	registry  *containerd.Registry
 	transport *hardware.Transport
 	release   *api.Release // of that server; nil: it has not answered yet
 }
@@ -52,9 +53,15 @@ type exchange struct {
 	begun    bool         // the header is sent
 }
 
-// Protocol is the Kubernetes API on one connection.
-func Protocol(c *gateway.Connection) gateway.Handler {
-	conn := &connection{Connection: c, transport: hardware.NewTransport(c.Process, hardware.TransportConfig{Lost: c.Lost})}
+// Protocol returns the Kubernetes API of a cluster. Its answers warn about images that the cluster does not know.
+func Protocol(registry *containerd.Registry) gateway.Protocol {
+	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry) }
+}
+
+// newHandler serves the Kubernetes API on one connection.
+func newHandler(c *gateway.Connection, registry *containerd.Registry) gateway.Handler {
+	conn := &connection{Connection: c, registry: registry,
+		transport: hardware.NewTransport(c.Process, hardware.TransportConfig{Lost: c.Lost})}
 	conn.transport.Adopt(c.Address, c.Conn)
 	return func(p *sim.Proc, call *gateway.Call) error {
 		x := &exchange{connection: conn, p: p, call: call, format: format{media: mediaJSON}}
@@ -109,7 +116,7 @@ func (x *exchange) serve() (err error) {
 		return err
 	}
 	if x.request.Verb == api.Create && resp.Object != nil {
-		x.warn(containerd.Warnings(x.p.Kernel(), resp.Object)...)
+		x.warn(x.registry.Warnings(resp.Object)...)
 	}
 	return x.answer(resp)
 }

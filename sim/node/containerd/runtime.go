@@ -60,6 +60,8 @@ type Options struct {
 	// Entrypoint is Programs for a component that is started with arguments alone, and reads the variables of its
 	// container; its name is that of its image.
 	Entrypoint func(name string, c *Container) Program
+	// Registry is shared by the runtimes of a cluster. If it is nil, the runtime gets one of its own.
+	Registry *Registry
 	// Missing reports an image that no registry has; nil: there is none.
 	Missing func(image string) bool
 	Tools   *Tools // nil: there are none
@@ -134,6 +136,9 @@ func New(m *hardware.Machine, options Options) *Runtime {
 	k := m.Datacenter().Kernel()
 	if options.Timing == (Timing{}) {
 		options.Timing = DefaultTiming()
+	}
+	if options.Registry == nil {
+		options.Registry = &Registry{}
 	}
 	r := &Runtime{machine: m, kernel: k, random: k.Rand("containerd/" + m.Name), options: options,
 		pods: map[types.UID]*podRecord{}, images: map[string]bool{}}

@@ -13,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"mvdan.cc/sh/v3/syntax"
 
-	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/node/containerd/images"
 	"ksim/sim/userland/bash"
@@ -88,17 +87,6 @@ func Guessed(annotations map[string]string, spec *corev1.PodSpec) (list []string
 func GuessWarning(image string) string {
 	return "ksim does not know what " + image + " serves: it answers every path of the ports that its pod names; to " +
 		"change that, annotate the pod with " + AnnotationPrefix + `CONTAINER: "ports=8080 paths=/healthz"`
-}
-
-type warnedKey struct{}
-
-// FirstWarning reports whether nobody in a simulation has been warned of an image yet, and notes that somebody is now.
-func FirstWarning(k *sim.Kernel, image string) bool {
-	warned := k.Memo(warnedKey{}, func() any { return map[string]bool{} }).(map[string]bool)
-	name := images.Find(image, nil).Repository
-	first := !warned[name]
-	warned[name] = true
-	return first
 }
 
 // commandOf returns the command of a container, without the references to variables that the kubelet replaces.
@@ -189,7 +177,7 @@ func Awaited(pod *corev1.Pod, name string) bool {
 }
 
 // Warnings says which containers of a new object do less than in life.
-func Warnings(k *sim.Kernel, obj api.Object) []string {
+func (r *Registry) Warnings(obj api.Object) []string {
 	t := Template(obj)
 	if t == nil {
 		return nil
@@ -197,7 +185,7 @@ func Warnings(k *sim.Kernel, obj api.Object) []string {
 	res := api.ResourceOf(obj)
 	list := Unplayed(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
 	for _, image := range Guessed(t.Annotations, &t.Spec) {
-		if FirstWarning(k, image) {
+		if r.FirstWarning(image) {
 			list = append(list, GuessWarning(image))
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -63,20 +62,10 @@ func (kl *Kubelet) noteClaim(claim api.Key, volume *corev1.PersistentVolume) {
 	}
 }
 
-// holdersKey finds, by the UID of each volume, the machine on which it was mounted last.
-type holdersKey struct{}
-
-// mountDisk returns the directory of a volume that is a disk of its own. Its files are kept on the disk of the machine
-// that has mounted it last, and are copied from there. So pods on two nodes do not see each other's later writes.
+// mountDisk attaches a network volume to the machine and returns its directory.
 func (kl *Kubelet) mountDisk(volume *corev1.PersistentVolume) string {
 	dir := "/var/lib/kubelet/plugins/kubernetes.io/csi/" + string(volume.UID) + "/globalmount"
-	holders := kl.process.Kernel().Memo(holdersKey{}, func() any { return map[types.UID]*hardware.Machine{} })
-	last := holders.(map[types.UID]*hardware.Machine)
-	if from := last[volume.UID]; from != nil && from != kl.machine {
-		kl.machine.Disk().Remove(dir)
-		_ = kl.machine.Disk().CopyDir(from.Disk(), dir, dir) // on a full disk the files are missing
-	}
-	last[volume.UID] = kl.machine
+	kl.machine.AttachVolume(dir)
 	return dir
 }
 

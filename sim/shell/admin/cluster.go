@@ -36,6 +36,8 @@ type Installed interface {
 	Systemd(machine string) *systemd.Manager
 	// Containerd returns the container runtime of a machine, nil where none is installed.
 	Containerd(machine string) *containerd.Runtime
+	// Registry returns what the container runtimes know about images.
+	Registry() *containerd.Registry
 	// Rules returns the rules that kube-proxy has written on a machine, nil where it has no kube-proxy.
 	Rules(machine string) *kubeproxy.Table
 	// Capacity returns the processors, the memory and the disk space of a machine that exists.

@@ -239,7 +239,7 @@ func (a *asking) explainSilence(err error) {
 
 // note says what a reader may wonder about and the real program could not know.
 func (r *reply) note(c *call) {
-	if r.unknown != "" && containerd.FirstWarning(c.Proc.Kernel(), r.unknown) {
+	if r.unknown != "" && admin.Of(c.Env).Registry().FirstWarning(r.unknown) {
 		c.Failf(0, "(ksim does not know what %s answers: it is an empty page here, with status 200)", r.unknown)
 	}
 }

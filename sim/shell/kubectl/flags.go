@@ -17,7 +17,6 @@ import (
 	"ksim/sim/api/route"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
-	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubectl/usage"
 	"ksim/sim/userland/program"
@@ -292,7 +291,7 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if err == nil {
 		k.warn(resp.Warnings...)
 		if asked.Verb == api.Create {
-			k.warn(containerd.Warnings(k.proc.Kernel(), asked.Object)...)
+			k.warn(admin.Of(k.Env).Registry().Warnings(asked.Object)...)
 		}
 	}
 	return resp, err
