@@ -30,7 +30,7 @@ func documents(t *testing.T) []string {
 	require.NoError(t, err)
 	below, err := filepath.Glob("*/*.md")
 	require.NoError(t, err)
-	return slices.Concat([]string{"../README.md"}, here, below)
+	return slices.Concat([]string{"../README.md", "../CONTRIBUTING.md", "../scenarios/README.md"}, here, below)
 }
 
 // TestDocumentsNameWhatExists: a path in backticks or in a link leads to a file or folder of the project.
@@ -68,14 +68,17 @@ func TestGuideShowsSoundExamples(t *testing.T) {
 	}
 }
 
+var goBlock = regexp.MustCompile("(?s)```go\n.*?```")
+
 var (
 	ticked = regexp.MustCompile("`([^` \n]+)`")
 	linked = regexp.MustCompile(`\]\(([^)# \n]+)`)
-	ours   = regexp.MustCompile(`^(\./)?(cmd|sim|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
+	ours   = regexp.MustCompile(`^(\./)?(cmd|sim|internal|test|tools|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
 )
 
 // pathsIn returns what looks like a path of this project: in backticks if it begins like one, in links always.
 func pathsIn(text string) []string {
+	text = goBlock.ReplaceAllString(text, "") // A call such as f[T](x) looks like a link.
 	var paths []string
 	for _, match := range ticked.FindAllStringSubmatch(text, -1) {
 		if ours.MatchString(match[1]) && strings.ContainsAny(match[1], "/.") && !strings.Contains(match[1], "*") {
@@ -240,6 +243,75 @@ func TestClaimsNameTheirScenarios(t *testing.T) {
 		return
 	}
 	assert.True(t, want == string(text), "docs/claims.md is not what the scenarios say: go test ./docs -update")
+}
+
+// TestLibraryListsEveryScenario checks that the tables in scenarios/README.md match the scenario files.
+func TestLibraryListsEveryScenario(t *testing.T) {
+	const (
+		path   = "../scenarios/README.md"
+		marker = "<!-- begin: from the scenario files; go test ./docs -update -->\n"
+	)
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	before, rest, found := strings.Cut(string(text), marker)
+	require.True(t, found, "scenarios/README.md lacks the line %q", marker)
+	_, after, found := strings.Cut(rest, end)
+	require.True(t, found, "scenarios/README.md lacks the line %q", end)
+	want := before + marker + libraryTables(t) + end + after
+	if *update {
+		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
+		return
+	}
+	assert.True(t, want == string(text), "scenarios/README.md is out of date: go test ./docs -update")
+}
+
+// topicHeadings has the heading in scenarios/README.md for each folder of the library.
+var topicHeadings = map[string]string{
+	"nodes":       "Node failures",
+	"maintenance": "Node maintenance",
+	"upgrade":     "Upgrades",
+	"backup":      "Backup and restore",
+	"ha":          "High availability",
+	"etcd":        "etcd",
+	"surprises":   "Surprises",
+}
+
+// libraryTables returns a Markdown table of scenarios for each topic, in the order of ksim list.
+func libraryTables(t *testing.T) string {
+	t.Helper()
+	summaries, err := scenario.Summaries()
+	require.NoError(t, err)
+	var b strings.Builder
+	topic := ""
+	for _, s := range summaries {
+		if s.Theme != topic {
+			topic = s.Theme
+			require.Contains(t, topicHeadings, topic, "a new folder of scenarios needs an entry in topicHeadings")
+			fmt.Fprintf(&b, "\n## %s\n\n| scenario | title | level |\n|---|---|---|\n", topicHeadings[topic])
+		}
+		level := s.Level
+		if s.Drill {
+			level += ", drill"
+		}
+		title := strings.ReplaceAll(s.Title, "|", `\|`)
+		fmt.Fprintf(&b, "| [%s](%s/%s.yaml) | %s | %s |\n", s.Name, topic, s.Name, title, level)
+	}
+	return b.String() + "\n"
+}
+
+// TestIndexListsEveryDocument checks that docs/README.md links to each document. The guide lists its own chapters.
+func TestIndexListsEveryDocument(t *testing.T) {
+	index, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	listed := pathsIn(string(index))
+	for _, document := range documents(t) {
+		document = filepath.ToSlash(document)
+		isChapter := strings.HasPrefix(document, "guide/") && document != "guide/README.md"
+		if document == "README.md" || isChapter {
+			continue
+		}
+		assert.True(t, slices.Contains(listed, document), "docs/README.md does not link to %s", document)
+	}
 }
 
 func TestProvenanceIsRead(t *testing.T) {
