@@ -55,13 +55,16 @@ type Cluster struct {
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
-	if err := cli.Checked(func() {
-		driver := &cli.Driver{Request: cli.Request{Set: o.Set, Expect: true}}
-		in := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
-		in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
-		c.session = driver.Open(in)
-		c.server = cli.Got(serve.Listen(c.session, ""))
-	}); err != nil {
+	driver := &cli.Driver{Request: cli.Request{Set: o.Set, Expect: true}}
+	in, err := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
+	if c.session, err = driver.Open(in); err != nil {
+		t.Fatal(err)
+	}
+	if c.server, err = serve.Listen(c.session, ""); err != nil {
 		t.Fatal(err)
 	}
 	c.Kubeconfig, c.Env = c.server.Folder.Kubeconfig, c.server.Folder.ForTests()

@@ -134,53 +134,80 @@ func (e *engine) take(r request) {
 	case r.Size != [2]int{}:
 		e.size, e.shown = r.Size, nil
 	case r.Film != "":
-		answer(func() reply { return film(r.Film) })
+		answer(func() (reply, error) { return film(r.Film) })
 	case r.Cluster != "":
-		answer(func() reply { return e.read(r.Cluster) })
+		answer(func() (reply, error) { return e.read(r.Cluster) })
 	case r.Lose != "" && e.cluster != nil:
-		answer(func() reply {
+		answer(func() (reply, error) {
 			const look = 10 * time.Minute // as ksim whatif does
-			return reply{Case: cli.Got(whatif.Play(e.cluster, whatif.Event{Set: "lose", To: r.Lose}, look, nil))}
+			result, err := whatif.Play(e.cluster, whatif.Event{Set: "lose", To: r.Lose}, look, nil)
+			return reply{Case: result}, err
 		})
 	}
 }
 
-// answer posts what is found out, or why it cannot be.
-func answer(find func() reply) {
-	if err := cli.Safely(func() { post(find()) }); err != nil {
+// answer posts the reply that find returns, or its error.
+func answer(find func() (reply, error)) {
+	err := cli.Safely(func() error {
+		r, err := find()
+		if err != nil {
+			return err
+		}
+		post(r)
+		return nil
+	})
+	if err != nil {
 		post(reply{Wrong: err.Error()})
 	}
 }
 
 // read reads a real cluster, and lists what can be lost in it: zones, then its control plane, then other nodes.
-func (e *engine) read(text string) reply {
-	d := cli.Got(dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.SideBySide}))
-	cli.Check(d.Check())
+func (e *engine) read(text string) (reply, error) {
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.SideBySide})
+	if err != nil {
+		return reply{}, err
+	}
+	if err := d.Check(); err != nil {
+		return reply{}, err
+	}
 	const most = 40 // nodes. chosen: more than anybody looks through
 	e.cluster = d
-	return reply{Cluster: &about{d.Nodes(), d.Pods, slices.Concat(d.Zones(), d.Masters(), d.Workers(most)), d.NotModelled}}
+	losses := slices.Concat(d.Zones(), d.Masters(), d.Workers(most))
+	return reply{Cluster: &about{Nodes: d.Nodes(), Pods: d.Pods, Losses: losses, NotModelled: d.NotModelled}}, nil
 }
 
 // film plays a moment, and returns its run as data.
-func film(word string) reply {
-	in := (&cli.Request{}).LoadPart(word)[0]
-	run := cli.Got(story.Play(in.Scenario, in.Moment.Seed, runner.Options{Until: in.Moment.At}))
+func film(word string) (reply, error) {
+	loaded, err := (&cli.Request{}).LoadPart(word)
+	if err != nil {
+		return reply{}, err
+	}
+	in := loaded[0]
+	run, err := story.Play(in.Scenario, in.Moment.Seed, runner.Options{Until: in.Moment.At})
+	if err != nil {
+		return reply{}, err
+	}
 	run.Clean()
-	return reply{Of: word, Film: pages.FilmOf(run).Tell(run), Digest: run.Result.Digest}
+	return reply{Of: word, Film: pages.FilmOf(run).Tell(run), Digest: run.Result.Digest}, nil
 }
 
 // open shows a session until its reader quits, or asks for another.
 func (e *engine) open(r request) {
 	e.next = request{}
-	err := cli.Safely(func() {
+	err := cli.Safely(func() error {
 		for _, name := range slices.Sorted(maps.Keys(r.Files)) {
-			cli.Check(os.WriteFile(name, []byte(r.Files[name]), 0o644))
+			if err := os.WriteFile(name, []byte(r.Files[name]), 0o644); err != nil {
+				return err
+			}
 		}
-		s := (&cli.Driver{Student: r.Student, Exam: r.Exam, Watched: r.Watched}).Play(r.Open)
+		s, err := (&cli.Driver{Student: r.Student, Exam: r.Exam, Watched: r.Watched}).Play(r.Open)
+		if err != nil {
+			return err
+		}
 		defer s.Close()
 		c := cockpit.New(s, cockpit.ReaderOf(s, false)) // the lessons of the site ask
 		e.shown, e.link, e.session = nil, "", s
-		cli.Check(cockpit.Drive(c, e.requests, nil, func(r request) { e.act(c, r) }, func() { e.show(c) }))
+		return cockpit.Drive(c, e.requests, nil, func(r request) { e.act(c, r) }, func() { e.show(c) })
 	})
 	switch {
 	case err != nil:

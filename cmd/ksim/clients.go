@@ -37,40 +37,70 @@ type clientOptions struct {
 	Save  cli.File
 }
 
-// listen opens a session with its ports.
-func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server) {
-	in := o.Live(word, o.Speed > 0)
-	o.Save.Check([]cli.Input{in})
+// listen starts a session and opens its ports. The kubeconfig is written to folder, or to a temporary one if that is
+// empty.
+func (o *clientOptions) listen(s *cli.Streams, word, folder string) (*session.Session, *serve.Server, error) {
+	in, err := o.Live(word, o.Speed > 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := o.Save.Check([]cli.Input{in}); err != nil {
+		return nil, nil, err
+	}
 	s.WarnOfLeftOut(in.Scenario)
 	s.WarnOfSettings(in.Scenario)
-	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, s.Command.Name() == "test"
-	f := o.Open(in)
+	in.Moment.Script = true
+	in.Moment.Untold = true
+	in.Moment.Judged = s.Command.Name() == "test"
+	f, err := o.Open(in)
+	if err != nil {
+		return nil, nil, err
+	}
 	server, err := serve.Listen(f, folder)
-	cli.Refuse(err != nil, "%v", err)
+	if err != nil {
+		f.Close()
+		return nil, nil, err
+	}
 	if o.Speed > 1 {
 		s.Note("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFast)
 	}
-	return f, server
+	return f, server, nil
 }
 
-func (o *clientOptions) save(s *cli.Streams, f *session.Session) {
+// save writes the session to the file of --save, if there is one.
+func (o *clientOptions) save(s *cli.Streams, f *session.Session) error {
 	if o.Save.Path != "" {
 		err := f.SaveOver(o.Save.Path)
-		cli.Refuse(err != nil, "--save: %v", err)
+		if err != nil {
+			return fmt.Errorf("--save: %v", err)
+		}
 		s.Note("saved with the digest %s; to replay it: %s", f.Digest(), f.Replay(o.Save.Path))
 	}
+	return nil
 }
 
 // listen shows a session on the screen while real clients use it.
-func (o *playOptions) listen(s *cli.Streams, word string) {
-	cli.Refuse(o.Print || o.Student != "", "--listen cannot be combined with --print or --student")
-	f := o.Open(o.Live(word, true))
+func (o *playOptions) listen(s *cli.Streams, word string) error {
+	if o.Print || o.Student != "" {
+		return errors.New("--listen cannot be combined with --print or --student")
+	}
+	in, err := o.Live(word, true)
+	if err != nil {
+		return err
+	}
+	f, err := o.Open(in)
+	if err != nil {
+		return err
+	}
 	defer f.Close()
 	server, err := serve.Listen(f, o.Dir)
-	cli.Refuse(err != nil, "%v", err)
+	if err != nil {
+		return err
+	}
 	defer server.Close()
 	server.Patient = true
-	onScreen(s, f, &cockpit.Reader{Clients: &cockpit.Clients{Serve: server.Run, Lines: server.Folder.ShortLines()}})
+	clients := &cockpit.Clients{Serve: server.Run, Lines: server.Folder.ShortLines()}
+	return onScreen(s, f, &cockpit.Reader{Clients: clients})
 }
 
 type serveOptions struct {
@@ -79,8 +109,11 @@ type serveOptions struct {
 }
 
 // Do serves a cluster until Ctrl-C or exit.
-func (o *serveOptions) Do(s *cli.Streams, args []string) {
-	f, server := o.listen(s, append(args, "sandbox")[0], o.Dir)
+func (o *serveOptions) Do(s *cli.Streams, args []string) error {
+	f, server, err := o.listen(s, scenarioOr(args, "sandbox"), o.Dir)
+	if err != nil {
+		return err
+	}
 	defer f.Close()
 	defer server.Close()
 	pressed, release := s.Keys.Take()
@@ -117,10 +150,13 @@ func (o *serveOptions) Do(s *cli.Streams, args []string) {
 		}
 	})
 	screen.closed = true
-	o.save(s, f)
-	if err := server.Expired(); err != nil {
-		cli.Exit(cli.ExitFailed, "%v", err)
+	if err := o.save(s, f); err != nil {
+		return err
 	}
+	if err := server.Expired(); err != nil {
+		return cli.StatusErrorf(cli.ExitFailed, "%v", err)
+	}
+	return nil
 }
 
 // transcript shows each step and typed command of a session, and below it what the command prints.
@@ -174,13 +210,20 @@ func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 type testOptions struct{ clientOptions }
 
 // Do runs a command against a fresh cluster, and then judges the scenario.
-func (o *testOptions) Do(s *cli.Streams, args []string) {
+func (o *testOptions) Do(s *cli.Streams, args []string) error {
 	dash := s.Command.ArgsLenAtDash()
-	cli.Refuse(dash < 0 || dash > 1 || dash == len(args),
-		"ksim test wants at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
+	if dash < 0 || dash > 1 || dash == len(args) {
+		return errors.New(
+			"ksim test wants at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
+	}
 	command := exec.Command(args[dash], args[dash+1:]...)
-	cli.Refuse(command.Err != nil, "%s: no such program is on the PATH", args[dash])
-	f, server := o.listen(s, append(args[:dash:dash], "sandbox")[0], "")
+	if command.Err != nil {
+		return fmt.Errorf("%s: no such program is on the PATH", args[dash])
+	}
+	f, server, err := o.listen(s, scenarioOr(args[:dash], "sandbox"), "")
+	if err != nil {
+		return err
+	}
 	defer f.Close()
 	defer server.Close()
 	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
@@ -195,8 +238,9 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	if !s.InTerm { // a terminal sends Ctrl-C to the command, too, and many programs skip their cleanup at a second one
 		signal.Notify(signals, os.Interrupt)
 	}
-	err := command.Start()
-	cli.Refuse(err != nil, "%v", err)
+	if err := command.Start(); err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		err = command.Wait()
@@ -214,14 +258,18 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 		server.Close() // or the command would wait for its answers for ever
 	}
 	<-ctx.Done()
-	o.save(s, f)
+	if err := o.save(s, f); err != nil {
+		return err
+	}
 	signal.Stop(signals)
 	release() // from here on, a signal ends ksim
 	var failed *exec.ExitError
 	if errors.As(err, &failed) {
-		cli.Exit(statusOf(failed), "")
+		return cli.ExitStatus(statusOf(failed))
 	}
-	cli.Must(err)
+	if err != nil {
+		return cli.InternalError(err)
+	}
 	if left := f.Coming(); len(left) > 0 {
 		s.Note("warning: the command ended at %s, before the step %q began", scenario.Clock(f.Now()), left[0].Name)
 	}
@@ -232,7 +280,10 @@ func (o *testOptions) Do(s *cli.Streams, args []string) {
 	for _, e := range result.Expectations {
 		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
-	cli.Verdict(result.Verdict != runner.Fail)
+	if result.Verdict == runner.Fail {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 // statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's

@@ -125,7 +125,11 @@ func loadOne(word string) (cli.Input, error) {
 
 // textOf returns the text of a scenario.
 func textOf(word string) string {
-	return string(cli.Find(word).Data)
+	from, err := cli.Find(word)
+	if err != nil {
+		panic(err)
+	}
+	return string(from.Data)
 }
 
 // runs runs ksim, wants an exit status, and returns all that was printed.

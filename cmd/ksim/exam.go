@@ -13,7 +13,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// sitting is an exam that somebody takes, drill by drill.
+// sitting is one attempt at an exam.
 type sitting struct {
 	*cli.Exam
 	began time.Time
@@ -23,11 +23,15 @@ type sitting struct {
 	ended []*drill.Result // one for each drill; nil: it was not begun, or the exam is sealed
 }
 
-// sit has a person take an exam, or plays what a file has, or standard input.
-func (o *drillOptions) sit(s *cli.Streams, exam *cli.Exam) {
-	cli.Refuse(exam.Sealed() && o.Session != "",
-		"--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
-	from := o.readSession(s, o.Session, cli.Input{Scenario: exam.Whole()})
+// sit runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
+func (o *drillOptions) sit(s *cli.Streams, exam *cli.Exam) error {
+	if exam.Sealed() && o.Session != "" {
+		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
+	}
+	from, err := o.readSession(s, o.Session, cli.Input{Scenario: exam.Whole()})
+	if err != nil {
+		return err
+	}
 	seed := exam.Seed(from, drill.Options{Seed: o.Seed, Student: o.Student})
 	o.Seed = &seed
 	at := &sitting{Exam: exam, began: time.Now(), ended: make([]*drill.Result, len(exam.Drills)),
@@ -42,36 +46,50 @@ func (o *drillOptions) sit(s *cli.Streams, exam *cli.Exam) {
 		}
 		fmt.Fprintf(shown.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(exam.Drills), exam.Drills[i].Points,
 			at.left())
-		at.take(i, o, s, shown, typed)
+		if err := at.take(i, o, s, shown, typed); err != nil {
+			return err
+		}
 	}
 	if exam.Sealed() {
 		fmt.Fprintln(shown.Out, session.HandIn(at.file, at.notes))
-		return
+		return nil
 	}
 	result := exam.Result(seed, o.Student, at.ended)
-	at.tell(shown, result)
+	at.printResult(shown, result)
 	if o.Output == "json" {
-		cli.WriteJSON(s.Out, result)
+		if err := cli.WriteJSON(s.Out, result); err != nil {
+			return err
+		}
 	}
-	cli.Verdict(result.Passed)
+	if !result.Passed {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
-// take has somebody do one of the drills.
-func (at *sitting) take(i int, o *drillOptions, s, shown *cli.Streams, typed *drill.Session) {
-	f, release := o.begin(s, shown, at.Inputs[i], typed)
+// take runs drill i of the exam.
+func (at *sitting) take(i int, o *drillOptions, s, shown *cli.Streams, typed *drill.Session) error {
+	f, release, err := o.begin(s, shown, at.Inputs[i], typed)
+	if err != nil {
+		return err
+	}
 	defer f.Close()
 	done := f.Drill.Played.Typed()
 	done.Seed, done.Student = nil, "" // the exam has them
 	at.typed.Drills = append(at.typed.Drills, *done)
 	at.typed.Minutes = int(time.Since(at.began).Minutes())
 	if o.Session == "" {
-		at.keep()
+		if err := at.keep(); err != nil {
+			return err
+		}
 	}
-	if release(); !at.Sealed() {
+	release()
+	if !at.Sealed() {
 		f.Examine()
 		at.ended[i] = f.Drill.Result
 	}
 	fmt.Fprintln(shown.Out)
+	return nil
 }
 
 // left says how much time is left, in an exam that has a limit.
@@ -88,22 +106,29 @@ func (at *sitting) left() string {
 	return fmt.Sprintf(" %d of %d minutes are left.", left, at.Minutes)
 }
 
-// keep writes what was typed up to now, so that nothing is lost if the computer fails in the next drill.
-func (at *sitting) keep() {
-	text := cli.Got(at.typed.Save())
+// keep saves what was typed so far, so that it survives a crash during the next drill.
+func (at *sitting) keep() error {
+	text, err := at.typed.Save()
+	if err != nil {
+		return err
+	}
 	if at.file == "" || files.Replace(at.file, text) != nil {
 		at.file, at.notes = session.KeepAs(cmp.Or(at.typed.Student, at.Name+"-session"), text)
 	}
+	return nil
 }
 
-// tell shows the points of each drill, and what did not hold in it.
-func (at *sitting) tell(s *cli.Streams, result *drill.Result) {
+// printResult prints the points for each drill and the checks that failed.
+func (at *sitting) printResult(s *cli.Streams, result *drill.Result) {
 	rows := [][]string{{"DRILL", "POINTS", "WHAT DID NOT HOLD"}}
 	for _, e := range result.Grade {
 		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.Line(e.Saw)})
 	}
 	layout.Page{Writer: s.Out, Width: s.Style("never").Width}.Table(rows)
-	verdict := map[bool]string{true: "Passed", false: "Not passed"}[result.Passed]
+	verdict := "Not passed"
+	if result.Passed {
+		verdict = "Passed"
+	}
 	fmt.Fprintf(s.Out, "\n%s: %d of %d points.\n", verdict, result.Score, result.Max)
 	if at.file != "" {
 		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.Quoted(at.file))

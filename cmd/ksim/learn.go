@@ -30,72 +30,102 @@ type learnOptions struct {
 	Output, Color cli.Choice
 }
 
-// Do asks on the screen, or judges the answers that a file has.
-func (o *learnOptions) Do(s *cli.Streams, args []string) {
-	cli.Refuse(len(args) == 0 && len(o.Set) > 0,
-		"--set: name the scenario to change, as in ksim learn node-failure --set %s", strings.Join(o.Set, " --set "))
-	if len(args) > 0 && o.isVariant(args[0]) {
-		o.reportVariant(s, args[0])
-		return
+// Do asks the questions in the terminal UI, or marks the answers in a file.
+func (o *learnOptions) Do(s *cli.Streams, args []string) error {
+	if len(args) == 0 && len(o.Set) > 0 {
+		return fmt.Errorf("--set: name the scenario to change, as in ksim learn node-failure --set %s",
+			strings.Join(o.Set, " --set "))
+	}
+	if len(args) > 0 {
+		moment, err := cli.MomentOf(args[0])
+		if err != nil {
+			return err
+		}
+		if o.isVariant(moment) {
+			return o.reportVariant(s, args[0])
+		}
 	}
 	if o.Answers == "" && s.InTerm && s.OutTerm && o.Output == "text" {
-		newCourse(s, o.Request, args...).fly()
-		return
+		return newCourse(s, o.Request, args...).run()
 	}
-	cli.Refuse(o.Answers == "" && s.InTerm,
-		"ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
-	cli.Refuse(len(args) == 0, "ksim learn: want the scenario that the answers belong to")
-	judgeAnswers(s, o, args[0])
+	if o.Answers == "" && s.InTerm {
+		return errors.New("ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
+	}
+	if len(args) == 0 {
+		return errors.New("ksim learn: want the scenario that the answers belong to")
+	}
+	return judgeAnswers(s, o, args[0])
 }
 
 // isVariant reports whether the user asks for a built-in scenario with changed settings.
-func (o *learnOptions) isVariant(word string) bool {
-	moment := cli.MomentOf(word)
+func (o *learnOptions) isVariant(moment cli.Moment) bool {
 	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.Word)
 }
 
 // reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
 // questions and their answers were written for the scenario's own settings.
-func (o *learnOptions) reportVariant(s *cli.Streams, word string) {
+func (o *learnOptions) reportVariant(s *cli.Streams, word string) error {
 	run := &studies.Run{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
-	run.Do(s, []string{word})
+	if err := run.Do(s, []string{word}); err != nil {
+		return err
+	}
 	s.Note("\nnote: no questions were asked or marked, because they are about the scenario's own settings:  "+
 		"ksim learn %s", cli.ScenarioIn(word))
+	return nil
 }
 
-// judgeAnswers compares answers that a file has, or standard input, with what happens.
-func judgeAnswers(s *cli.Streams, o *learnOptions, word string) {
-	f := (&cli.Driver{Request: o.Request, Watched: true}).Play(word)
+// judgeAnswers marks the answers in a file or on standard input against what happens in the run.
+func judgeAnswers(s *cli.Streams, o *learnOptions, word string) error {
+	f, err := (&cli.Driver{Request: o.Request, Watched: true}).Play(word)
+	if err != nil {
+		return err
+	}
 	defer f.Close()
-	questions := mustTeach(f, word)
-	name, text := readText(s, o.Answers)
-	replies := cli.Got(learn.ReadAll(learn.Questions(f.Scenario), name, string(text)))
+	questions, err := questionsOf(f, word)
+	if err != nil {
+		return err
+	}
+	name, text, err := s.ReadText(o.Answers)
+	if err != nil {
+		return err
+	}
+	replies, err := learn.ReadAll(learn.Questions(f.Scenario), name, string(text))
+	if err != nil {
+		return err
+	}
 	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].Run.Seed, Max: len(questions)}
 	for i := range questions {
 		q := &questions[i]
 		q.Answer = learn.Judge(q.Question, replies[i], q.Correct)
-		if result.Questions = append(result.Questions, q.Answer); q.Answer.Right {
+		result.Questions = append(result.Questions, q.Answer)
+		if q.Answer.Right {
 			result.Score++
 		}
 	}
-	s.Answer(o.Output, result)
-	tellAnswers(s.Out, questions, result, s.Style(o.Color))
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, result)
+	}
+	printAnswers(s.Out, questions, result, s.Style(o.Color))
+	return nil
 }
 
-// mustTeach returns the questions of a scenario, or ends the command if it cannot be learnt.
-func mustTeach(f *session.Session, word string) []session.Question {
+// questionsOf returns the questions of a scenario. It is an error if there are none, or if the run does not answer one
+// of them.
+func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 	questions, unfit := f.Questions()
 	word = printable.Quoted(word)
 	if len(unfit) > 0 {
-		cli.Exit(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unfit[0])
+		return nil, cli.StatusErrorf(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unfit[0])
 	}
-	cli.Refuse(len(questions) == 0,
-		"%s has no questions; run it with ksim run %[1]s, or choose another one from ksim list", word)
-	return questions
+	if len(questions) == 0 {
+		return nil, fmt.Errorf("%s has no questions; run it with ksim run %[1]s, or choose another one from ksim list",
+			word)
+	}
+	return questions, nil
 }
 
-// tellAnswers prints the story of a run with the questions before their steps, and each answer after it was shown.
-func tellAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
+// printAnswers prints the story of a run with the questions before their steps, and each answer after it was shown.
+func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
 	run, told, from := questions[0].Run, 0, time.Duration(0)
 	telling, about := story.NewTelling(w, story.Tell(run), style), *run
 	about.Title = "" // which may give the answers away
@@ -130,7 +160,8 @@ type course struct {
 	request cli.Request // of the first lesson
 	now     *lesson
 	session *session.Session
-	left    int // questions that are not answered
+	left    int   // number of unanswered questions
+	err     error // why Next could not open a lesson
 }
 
 // newCourse begins with a scenario. Without one, it continues the course.
@@ -147,15 +178,25 @@ func newCourse(s *cli.Streams, request cli.Request, words ...string) *course {
 	return c
 }
 
-// fly shows the lessons on the terminal, until the learner quits.
-func (c *course) fly() {
+// showLessons shows lessons in the terminal UI, starting with the current one, until the learner quits.
+func (c *course) showLessons() error {
+	defer c.leave(false)
+	questions, err := c.open()
+	if err != nil {
+		return err
+	}
+	if err := onScreen(c.Streams, c.session, &cockpit.Reader{Questions: questions, Course: c}); err != nil {
+		return err
+	}
+	return c.err
+}
+
+// run shows the lessons, and then tells the learner how to continue.
+func (c *course) run() error {
 	if c.now != nil {
-		err := cli.Checked(func() {
-			questions := c.open()
-			onScreen(c.Streams, c.session, &cockpit.Reader{Questions: questions, Course: c})
-		})
-		c.leave(false)
-		cli.Check(err)
+		if err := c.showLessons(); err != nil {
+			return err
+		}
 	}
 	if next := c.next(nil); next != nil {
 		fmt.Fprintf(c.Out, "To continue with %s:  ksim learn\n", next.scenario)
@@ -166,16 +207,24 @@ func (c *course) fly() {
 		first := slices.MinFunc(c.Missed, func(a, b missed) int { return cmp.Compare(a.Due, b.Due) })
 		fmt.Fprintf(c.Out, "What you missed returns from %s on: %s.\n", first.Due, story.Count(len(c.Missed), "question"))
 	}
+	return nil
 }
 
-// open opens the current lesson.
-func (c *course) open() []session.Question {
+// open starts the session of the current lesson, and returns the questions to ask.
+func (c *course) open() ([]session.Question, error) {
 	o := cli.Driver{Request: c.request, Watched: !c.now.drill}
 	word := cmp.Or(c.now.word, c.now.scenario)
-	opened := o.Play(word)
+	opened, err := o.Play(word)
+	if err != nil {
+		return nil, err
+	}
 	var questions []session.Question
 	if !c.now.drill {
-		questions = mustTeach(opened, word)
+		questions, err = questionsOf(opened, word)
+		if err != nil {
+			opened.Close()
+			return nil, err
+		}
 	}
 	missed := func(q session.Question) bool { return slices.Contains(c.now.only, q.Ask) }
 	if slices.ContainsFunc(questions, missed) {
@@ -184,7 +233,7 @@ func (c *course) open() []session.Question {
 		c.Missed = slices.DeleteFunc(c.Missed, c.now.missed)
 	}
 	c.session, c.left = opened, len(questions)
-	return questions
+	return questions, nil
 }
 
 // leave closes the current lesson. It is done if its reader says so, or if nothing is left to do in it.
@@ -227,14 +276,20 @@ func (c *course) Coming() string {
 	}
 }
 
-// Next opens the lesson after the current one.
+// Next opens the lesson after the current one. It returns a nil session, which ends the terminal UI, if there is no
+// such lesson or it cannot be opened.
 func (c *course) Next() (*session.Session, []session.Question) {
 	next := c.next(c.now)
-	if c.leave(true); next == nil {
+	c.leave(true)
+	if next == nil {
 		return nil, nil
 	}
 	c.now, c.request = next, cli.Request{}
-	questions := c.open()
+	questions, err := c.open()
+	if err != nil {
+		c.err = err
+		return nil, nil
+	}
 	return c.session, questions
 }
 
@@ -287,7 +342,8 @@ func readProgress(s *cli.Streams) *progress {
 		s.Note("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.Reason(err))
 	}
 	p.Missed = slices.DeleteFunc(p.Missed, func(m missed) bool {
-		return cli.Checked(func() { cli.Find(m.Scenario) }) != nil
+		_, err := cli.Find(m.Scenario)
+		return err != nil
 	})
 	return p
 }
@@ -314,10 +370,12 @@ func (p *progress) answered(scenario, ask string, right bool) {
 		i, p.Missed = len(p.Missed), append(p.Missed, missed{Scenario: scenario, Ask: ask})
 	}
 	m := &p.Missed[i]
-	if m.Days = max(3*m.Days, 1); !right {
+	m.Days = max(3*m.Days, 1)
+	if !right {
 		m.Days = 1
 	}
-	if m.Due = p.in(m.Days); m.Days > known {
+	m.Due = p.in(m.Days)
+	if m.Days > known {
 		p.Missed = slices.Delete(p.Missed, i, i+1)
 	}
 }

@@ -28,7 +28,8 @@ func newLearner(t *testing.T, scenario string) *learner {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Chdir(t.TempDir())
 	c := newCourse(&cli.Streams{Getenv: os.Getenv}, cli.Request{}, scenario)
-	questions := c.open()
+	questions, err := c.open()
+	require.NoError(t, err)
 	t.Cleanup(func() { c.leave(false) })
 	begun := cockpit.New(c.session, &cockpit.Reader{Course: c, Questions: questions})
 	l := &learner{c, newScreen(t), &driver{Cockpit: begun, session: c.session}}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -34,17 +35,23 @@ type section struct {
 }
 
 // Do lists the built-in scenarios.
-func (o *listOptions) Do(s *cli.Streams, terms []string) {
+func (o *listOptions) Do(s *cli.Streams, terms []string) error {
 	all, err := scenario.Summaries()
-	cli.Must(err)
+	if err != nil {
+		return cli.InternalError(err)
+	}
 	o.Claim = strings.ToUpper(o.Claim)
-	cli.Check(checkClaim(o.Claim, all))
+	if err := checkClaim(o.Claim, all); err != nil {
+		return err
+	}
 	query := strings.Join(terms, " ")
 	rows := o.filter(all, query)
-	s.Answer(o.Output, rows)
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, rows)
+	}
 	if len(rows) == 0 {
 		s.Note("no built-in scenario fits all of that%s", scenario.SuggestScenarios(query))
-		return
+		return nil
 	}
 
 	onlyCourse := !o.All && !o.Drills && query == "" && o.Theme == "" && o.Level == "" && o.Claim == ""
@@ -64,6 +71,7 @@ func (o *listOptions) Do(s *cli.Streams, terms []string) {
 	if onlyCourse {
 		s.Note("This is the course. ksim list --all shows all %d scenarios; ksim list etcd searches them.", len(all))
 	}
+	return nil
 }
 
 // checkClaim returns an error if a claim is given that no scenario has.
@@ -177,9 +185,14 @@ func writeSections(page layout.Page, sections []section) {
 type topologyList struct{ Output cli.Choice }
 
 // Do lists the built-in topologies.
-func (o *topologyList) Do(s *cli.Streams, _ []string) {
-	all := cli.Examined(scenario.TopologyNames())
-	s.Answer(o.Output, all)
+func (o *topologyList) Do(s *cli.Streams, _ []string) error {
+	all, err := cli.Examined(scenario.TopologyNames())
+	if err != nil {
+		return err
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, all)
+	}
 	suffixes := scenario.BalancerSuffixes()
 	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
 	for _, t := range all {
@@ -202,6 +215,7 @@ func (o *topologyList) Do(s *cli.Streams, _ []string) {
 		page.Table(rows)
 		fmt.Fprint(s.Out, "\nDraw one:  ksim topology show stacked-3\n")
 	}
+	return nil
 }
 
 type topologyShow struct {
@@ -210,11 +224,18 @@ type topologyShow struct {
 }
 
 // Do draws topologies.
-func (o *topologyShow) Do(s *cli.Streams, args []string) {
+func (o *topologyShow) Do(s *cli.Streams, args []string) error {
 	args = slices.Concat(args, o.File)
-	cli.Refuse(len(args) == 0, "ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
-	all := cli.Examined(args)
-	s.Answer(o.Output, all)
+	if len(args) == 0 {
+		return errors.New("ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
+	}
+	all, err := cli.Examined(args)
+	if err != nil {
+		return err
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, all)
+	}
 	for i, t := range all {
 		if i > 0 {
 			fmt.Fprintln(s.Out)
@@ -223,6 +244,7 @@ func (o *topologyShow) Do(s *cli.Streams, args []string) {
 		fmt.Fprintf(s.Out, "\nSee what users lose then:\n  ksim run lose --set topology=%s --set fail=%s\n",
 			printable.Quoted(t.Name), t.Example())
 	}
+	return nil
 }
 
 type whyOptions struct {
@@ -251,9 +273,13 @@ type whyLink struct {
 }
 
 // Do explains what has happened to an object.
-func (o *whyOptions) Do(s *cli.Streams, args []string) {
+func (o *whyOptions) Do(s *cli.Streams, args []string) error {
 	work := cli.NewWork(s)
-	in := o.LoadPart(args[0])[0]
+	loaded, err := o.LoadPart(args[0])
+	if err != nil {
+		return err
+	}
+	in := loaded[0]
 	s.WarnOfSettings(in.Scenario)
 	at := story.Never
 	if o.At != nil || in.Moment.Timed {
@@ -261,12 +287,23 @@ func (o *whyOptions) Do(s *cli.Streams, args []string) {
 	}
 	in.Moment.At = 0 // what comes later may explain it
 	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true, AllEvents: true})
-	cli.Must(err)
-	cli.Check(in.CheckBegan(runs...))
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	if err := in.CheckBegan(runs...); err != nil {
+		return err
+	}
 	run := runs[0]
-	a := cli.Got(run.Explain(args[1], at, o.Verbose))
-	s.Answer(o.Output, whyDocument{run.Name, run.Seed, a.Object, a.Waits, whyLinks(run, a.Links), whyLinks(run, a.Before)})
+	a, err := run.Explain(args[1], at, o.Verbose)
+	if err != nil {
+		return err
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, whyDocument{Scenario: run.Name, Seed: run.Seed, Object: a.Object, Waits: a.Waits,
+			Chain: whyLinks(run, a.Links), Before: whyLinks(run, a.Before)})
+	}
 	a.Write(s.Out, run, s.Style(o.Color))
+	return nil
 }
 
 func whyLinks(run *story.Run, links []story.Link) []whyLink {
@@ -284,6 +321,6 @@ func whyLinks(run *story.Run, links []story.Link) []whyLink {
 type mergeOptions struct{ Output string }
 
 // Do tells what the shards of a command have found.
-func (o *mergeOptions) Do(s *cli.Streams, files []string) {
-	studies.Merge(newRootCmd(s), files, o.Output)
+func (o *mergeOptions) Do(s *cli.Streams, files []string) error {
+	return studies.Merge(newRootCmd(s), files, o.Output)
 }

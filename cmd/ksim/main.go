@@ -53,21 +53,15 @@ func Main(args []string, s *cli.Streams) (status int) {
 	})
 	root := newRootCmd(s)
 	root.SetArgs(args)
-	err := cli.Checked(func() { cli.Check(root.Execute()) })
+	err := root.Execute()
 	if s.Stdout != nil && s.Stdout.Lost != nil {
 		s.Note("ksim: the output is not complete: %s", files.Reason(s.Stdout.Lost))
 		return cli.ExitInternal
 	}
-	if err == nil {
-		return cli.ExitOK
-	}
-	if err.Error() != "" {
+	if err != nil && err.Error() != "" {
 		s.Note("%v", err)
 	}
-	if known := new(cli.StatusError); errors.As(err, &known) {
-		return known.Status
-	}
-	return cli.ExitUsage
+	return cli.StatusOf(err)
 }
 
 func newRootCmd(s *cli.Streams) *cobra.Command {
@@ -111,7 +105,7 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 	worker := cli.Command(s, grading.Worker, cli.Func(grading.Work))
 	worker.Hidden = true
 	root.AddCommand(command("version", &versionOptions{}), worker)
-	root.PersistentPreRun = func(c *cobra.Command, args []string) { fenced(s, c, args) }
+	root.PersistentPreRunE = func(c *cobra.Command, args []string) error { return fenced(s, c, args) }
 	explain(root, "commands/ksim.txt")
 	root.AddCommand(newTopics()...)
 	strictHelp(root)
@@ -206,12 +200,17 @@ type versionOptions struct{ Licenses bool }
 var licenses string
 
 // Do prints the version, or the license texts, copyright lines and notices of Go and of each module that is linked in.
-func (o *versionOptions) Do(s *cli.Streams, _ []string) {
-	if o.Licenses {
-		cli.Got(io.Copy(s.Out, cli.Got(gzip.NewReader(strings.NewReader(licenses)))))
-	} else {
+func (o *versionOptions) Do(s *cli.Streams, _ []string) error {
+	if !o.Licenses {
 		fmt.Fprintf(s.Out, "ksim %s, %s %s/%s\n", session.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		return nil
 	}
+	text, err := gzip.NewReader(strings.NewReader(licenses))
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(s.Out, text)
+	return err
 }
 
 // commandLimits are what a command may use that reads files: so much memory, more for each processor, and at most three
@@ -226,14 +225,14 @@ func commandLimits() fence.Limits {
 
 // fenced runs a command in a child process within limits if it reads files, which strangers may have written. Built-in
 // scenarios need none, grade has processes of its own, and a person at a prompt can end what takes too long.
-func fenced(s *cli.Streams, c *cobra.Command, args []string) {
+func fenced(s *cli.Streams, c *cobra.Command, args []string) error {
 	unfenced := []string{grading.Worker, "grade", "play", "serve", "test"}
 	if s.Stdout == nil || fence.Inside() || slices.Contains(unfenced, c.Name()) {
-		return
+		return nil
 	}
 	files := filesOf(s, c, args)
 	if len(files) == 0 {
-		return
+		return nil
 	}
 	limits := commandLimits()
 	if long(c) {
@@ -241,14 +240,18 @@ func fenced(s *cli.Streams, c *cobra.Command, args []string) {
 	}
 	child, err := fence.Start(os.Args[1:], limits, fence.Share)
 	if err != nil { // where there are no child processes, the command runs without limits
-		return
+		return nil
 	}
 	err = child.Wait()
 	var over *fence.OverError
-	cli.Refuse(errors.As(err, &over), "%s: ended, because %v. If the file is not to blame, see ksim help limits",
-		strings.Join(files, ", "), over)
-	cli.Must(err)
-	cli.Exit(child.Status(), "")
+	if errors.As(err, &over) {
+		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
+			strings.Join(files, ", "), over)
+	}
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	return cli.ExitStatus(child.Status())
 }
 
 // filesOf returns the files that a command line names, and standard input if it is a script.

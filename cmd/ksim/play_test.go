@@ -423,7 +423,8 @@ cat '#notes'`, "kubectl scale deployment web --replicas=5"} {
 	}
 	f.Advance(20*time.Second, never)
 	link := f.Link(f.Now())
-	loaded := (&cli.Request{}).Load(link)
+	loaded, err := (&cli.Request{}).Load(link)
+	require.NoError(t, err)
 	again, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Acts: loaded[0].Moment.Acts,
 		At: loaded[0].Moment.At})
 	require.NoError(t, err, link)

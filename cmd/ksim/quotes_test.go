@@ -58,7 +58,8 @@ func decided(t *testing.T) map[string]string {
 	if *comparisons {
 		from = nil
 	}
-	decisions, used := studies.Decisions(quiet(), from)
+	decisions, used, err := studies.Decisions(quiet(), from)
+	require.NoError(t, err)
 	if *update {
 		require.NoError(t, os.WriteFile(recordedRuns, used, 0o644))
 	} else {

@@ -63,8 +63,8 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 
 // playWith runs a built-in scenario as ksim run --set does. Its error is a refusal.
 func playWith(name string, set ...string) (scenario *scenario.Scenario, run *story.Run, err error) {
-	var in cli.Input
-	if err := cli.Checked(func() { in = (&cli.Request{Set: set, Trusting: true}).Load(name)[0] }); err != nil {
+	in, err := (&cli.Request{Set: set, Trusting: true}).LoadOne(name)
+	if err != nil {
 		return nil, nil, err
 	}
 	run, err = story.Play(in.Scenario, in.Moment.Seed, runner.Options{Quiet: true})

@@ -29,13 +29,16 @@ type newOptions struct {
 }
 
 // Do writes a scenario to begin with.
-func (o *newOptions) Do(s *cli.Streams, args []string) {
+func (o *newOptions) Do(s *cli.Streams, args []string) error {
 	name, path := args[0], o.Output
 	plain := strings.TrimSuffix(name, ".yaml")
-	cli.Refuse(plain != name && scenario.ValidName(plain),
-		"%q: want the scenario's name, without .yaml: ksim new %s", name, plain)
-	cli.Refuse(!scenario.ValidName(name),
-		"%q cannot be a scenario's name: want lower-case letters, digits and dashes, as in my-scenario", name)
+	if plain != name && scenario.ValidName(plain) {
+		return fmt.Errorf("%q: want the scenario's name, without .yaml: ksim new %s", name, plain)
+	}
+	if !scenario.ValidName(name) {
+		return fmt.Errorf("%q cannot be a scenario's name: want lower-case letters, digits and dashes, as in my-scenario",
+			name)
+	}
 	template, next := "my-scenario", "run"
 	if o.Drill {
 		template, next = "my-drill", "drill"
@@ -43,14 +46,19 @@ func (o *newOptions) Do(s *cli.Streams, args []string) {
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // it is embedded
 	if path == "-" {
 		fmt.Fprint(cli.Exact(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
-		return
+		return nil
 	}
 	path = cmp.Or(path, name+".yaml")
 	text := strings.NewReplacer(template+".yaml", path, template, name).Replace(string(data))
 	err := files.New(path, []byte(text))
-	cli.Refuse(errors.Is(err, fs.ErrExist), "%s already exists; choose another name, or another file with -o", path)
-	cli.Refuse(err != nil, "%s: %s", path, files.Reason(err))
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s already exists; choose another name, or another file with -o", path)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %s", path, files.Reason(err))
+	}
 	fmt.Fprintf(s.Out, "%s is written. Try it:  ksim %s %s\n", path, next, path)
+	return nil
 }
 
 type showOptions struct {
@@ -58,26 +66,37 @@ type showOptions struct {
 }
 
 // Do prints a scenario's file, or its settings.
-func (o *showOptions) Do(s *cli.Streams, args []string) {
+func (o *showOptions) Do(s *cli.Streams, args []string) error {
 	if o.Settings {
-		cli.Check(showSettings(s, args[0]))
-		return
+		return showSettings(s, args[0])
 	}
 	name := cli.ScenarioIn(args[0])
-	from := cli.Find(name)
-	cli.Refuse(from.Sealed, "%s is sealed for learners", name)
+	from, err := cli.Find(name)
+	if err != nil {
+		return err
+	}
+	if from.Sealed {
+		return fmt.Errorf("%s is sealed for learners", name)
+	}
 	if name != args[0] {
 		s.Note("the file is shown as it was written; time, seed and parameters have no effect here")
 	}
-	cli.Got(cli.Exact(s.Out, s.OutTerm).Write(from.Data))
+	_, err = cli.Exact(s.Out, s.OutTerm).Write(from.Data)
+	return err
 }
 
 // showSettings runs a scenario to find out which settings matter to it, and prints them.
 func showSettings(s *cli.Streams, word string) error {
 	work := cli.NewWork(s)
-	in := (&cli.Request{Trusting: true}).LoadPart(word)[0]
+	loaded, err := (&cli.Request{Trusting: true}).LoadPart(word)
+	if err != nil {
+		return err
+	}
+	in := loaded[0]
 	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true})
-	cli.Must(err)
+	if err != nil {
+		return cli.InternalError(err)
+	}
 	if err := in.CheckBegan(runs...); err != nil {
 		return err
 	}
@@ -85,26 +104,52 @@ func showSettings(s *cli.Streams, word string) error {
 	return nil
 }
 
-// seal prints the learners' copy of a drill, or of an exam.
-func seal(s *cli.Streams, args []string) {
-	sealed := func(in cli.Input) []byte {
-		in.MustBeDrill()
-		return cli.Got(drill.Seal(cli.Find(in.Moment.Word), in.Scenario))
+// seal prints the learners' copy of the drill or exam that args[0] names.
+func seal(s *cli.Streams, args []string) error {
+	sealed, err := sealedCopy(args[0])
+	if err != nil {
+		return err
 	}
-	out := cli.Exact(s.Out, s.OutTerm)
-	exam := cli.ExamOf(args[0], false)
+	_, err = cli.Exact(s.Out, s.OutTerm).Write(sealed)
+	return err
+}
+
+// sealedCopy returns the learners' copy of a drill or an exam.
+func sealedCopy(word string) ([]byte, error) {
+	exam, err := cli.ExamOf(word, false)
+	if err != nil {
+		return nil, err
+	}
 	if exam == nil {
-		cli.Got(out.Write(sealed((&cli.Request{AsWritten: true}).Load(args[0])[0])))
-		return
+		in, err := (&cli.Request{AsWritten: true}).LoadOne(word)
+		if err != nil {
+			return nil, err
+		}
+		return sealDrill(in)
 	}
 	var copies [][]byte
 	for _, in := range exam.Inputs {
-		copies = append(copies, sealed(in))
+		sealed, err := sealDrill(in)
+		if err != nil {
+			return nil, err
+		}
+		copies = append(copies, sealed)
 	}
-	cli.Got(out.Write(cli.Got(exam.Seal(copies))))
+	return exam.Seal(copies)
 }
 
-func schema(s *cli.Streams, _ []string) { cli.WriteJSON(s.Out, scenario.Schema()) }
+func sealDrill(in cli.Input) ([]byte, error) {
+	if err := in.CheckDrill(); err != nil {
+		return nil, err
+	}
+	from, err := cli.Find(in.Moment.Word)
+	if err != nil {
+		return nil, err
+	}
+	return drill.Seal(from, in.Scenario)
+}
+
+func schema(s *cli.Streams, _ []string) error { return cli.WriteJSON(s.Out, scenario.Schema()) }
 
 type lintOptions struct {
 	Set    []string
@@ -120,14 +165,30 @@ type linted struct {
 }
 
 // Do tells what is wrong in files. Those with Kubernetes objects are checked together, as ksim run applies them.
-func (o *lintOptions) Do(s *cli.Streams, files []string) {
+func (o *lintOptions) Do(s *cli.Streams, files []string) error {
 	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.HasObjects(file) })
 	var all []*linted
 	for _, file := range files {
 		l := &linted{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
-		err := l.check(o.Set, objects)
+		exam, err := cli.ExamOf(file, false)
+		if exam != nil && len(o.Set) > 0 {
+			return fmt.Errorf("--set: %s is an exam, which has no parameters", file)
+		}
+		var loaded []cli.Input
+		together := slices.Contains(objects, file)
+		switch {
+		case err != nil:
+		case exam != nil:
+			loaded = exam.Inputs
+		case together:
+			loaded, err = cli.LoadMoments(objects, o.Set...)
+		default:
+			loaded, err = cli.LoadMoments([]string{file}, o.Set...)
+		}
+		err = l.record(loaded, err, together)
 		l.Valid = err == nil
-		if all = append(all, l); o.Output == "json" {
+		all = append(all, l)
+		if o.Output == "json" {
 			continue
 		}
 		if err != nil {
@@ -138,28 +199,19 @@ func (o *lintOptions) Do(s *cli.Streams, files []string) {
 		cli.Warn(s.Out, l.Warnings)
 	}
 	if o.Output == "json" {
-		cli.WriteDocuments(s.Out, "json", all)
+		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
+			return err
+		}
 	}
 	if slices.ContainsFunc(all, func(l *linted) bool { return !l.Valid }) {
-		cli.Exit(cli.ExitUsage, "")
+		return cli.ExitStatus(cli.ExitUsage)
 	}
+	return nil
 }
 
-// check reads a file. Its error has everything that is wrong in it.
-func (l *linted) check(set, objects []string) error {
-	words, together := []string{l.File}, slices.Contains(objects, l.File)
-	if together {
-		words = objects
-	}
-	var loaded []cli.Input
-	var exam *cli.Exam
-	err := cli.Checked(func() { exam = cli.ExamOf(l.File, false) })
-	if exam != nil {
-		cli.Refuse(len(set) > 0, "--set: %s is an exam, which has no parameters", l.File)
-		loaded = exam.Inputs
-	} else if err == nil {
-		loaded, err = cli.LoadMoments(words, set...)
-	}
+// record stores the problems and warnings from loading the file, and returns the part of err that concerns it. together
+// says that the file was loaded together with others.
+func (l *linted) record(loaded []cli.Input, err error, together bool) error {
 	var problems *source.Problems
 	if errors.As(err, &problems) && together {
 		err = problems.Of(l.File)

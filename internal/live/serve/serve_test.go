@@ -83,7 +83,10 @@ type listener struct {
 func listen(t *testing.T) *listener {
 	t.Helper()
 	driver := &cli.Driver{}
-	f := driver.Open(driver.Live("playground", true))
+	in, err := driver.Live("playground", true)
+	require.NoError(t, err)
+	f, err := driver.Open(in)
+	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	server, err := serve.Listen(f, "")
 	require.NoError(t, err)
@@ -125,7 +128,8 @@ func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 
 			file := filepath.Join(t.TempDir(), "session.yaml")
 			require.NoError(t, l.session.SaveOver(file))
-			saved := (&cli.Request{}).Load(file)[0]
+			saved, err := (&cli.Request{}).LoadOne(file)
+			require.NoError(t, err)
 			require.Equal(t, l.session.Received(), saved.Messages)
 			replayed, err := story.Play(saved.Scenario, saved.OwnSeed(), runner.Options{})
 			require.NoError(t, err)
@@ -209,5 +213,7 @@ func TestSomebodysOwnKubeconfigIsNotOverwritten(t *testing.T) {
 	require.NoError(t, os.WriteFile(own, []byte("users: [{name: me}]"), 0o600))
 	_, err := serve.Listen(l.session, folder)
 	assert.ErrorContains(t, err, "is not from ksim")
-	assert.Equal(t, "users: [{name: me}]", string(cli.Got(os.ReadFile(own))))
+	kept, err := os.ReadFile(own)
+	require.NoError(t, err)
+	assert.Equal(t, "users: [{name: me}]", string(kept))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -47,12 +48,15 @@ func plain(heading string) string {
 	}, heading)
 }
 
-// readClass reads a class list: CSV with a heading.
-func readClass(file string) (class []classmate) {
+// readClass reads a class list, which is a CSV file with a heading. If file is empty, there is no list.
+func readClass(file string) (class []classmate, err error) {
 	if file == "" {
-		return nil
+		return nil, nil
 	}
-	rows := readTable(file)
+	rows, err := readTable(file)
+	if err != nil {
+		return nil, err
+	}
 	cells := func(row []string, columns ...string) (found []string) {
 		for _, column := range columns {
 			i := slices.IndexFunc(rows[0], func(heading string) bool { return plain(heading) == column })
@@ -64,9 +68,11 @@ func readClass(file string) (class []classmate) {
 	}
 	first := func(row, columns []string) string { return append(cells(row, columns...), "")[0] }
 	const inFolders = "identifier" // of Moodle: a number that is in the names of folders, and that people do not know
-	cli.Refuse(len(cells(rows[0], slices.Concat(headings.id, headings.email, []string{inFolders})...)) == 0,
-		"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
-		file, strings.Join(rows[0], ","))
+	if len(cells(rows[0], slices.Concat(headings.id, headings.email, []string{inFolders})...)) == 0 {
+		return nil, fmt.Errorf(
+			"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
+			file, strings.Join(rows[0], ","))
+	}
 	for i, row := range rows[1:] {
 		c := classmate{Name: first(row, headings.name), Email: first(row, headings.email),
 			Section: first(row, headings.section)}
@@ -81,22 +87,35 @@ func readClass(file string) (class []classmate) {
 		if len(found) == 0 && (c.Name == "" || c.Name == "Points Possible") { // Canvas has such a row
 			continue
 		}
-		cli.Refuse(len(found) == 0, "%s: row %d: %s has no id", file, i+2, c.Name)
+		if len(found) == 0 {
+			return nil, fmt.Errorf("%s: row %d: %s has no id", file, i+2, c.Name)
+		}
 		c.ID, c.others = found[0], found[1:]
 		twice := slices.ContainsFunc(class, func(other classmate) bool { return alike(other.ID, c.ID) })
-		cli.Refuse(twice, "%s: row %d: the id %q appears twice", file, i+2, c.ID)
+		if twice {
+			return nil, fmt.Errorf("%s: row %d: the id %q appears twice", file, i+2, c.ID)
+		}
 		class = append(class, c)
 	}
-	return class
+	return class, nil
 }
 
-// readTable reads the rows of a CSV file, as spreadsheets write it in many countries. There is at least one.
-func readTable(file string) [][]string {
-	cli.Refuse(slices.Contains([]string{".xlsx", ".xls", ".ods", ".numbers"}, strings.ToLower(filepath.Ext(file))),
-		"%s is a spreadsheet; save the class list as CSV", file)
-	text := bytes.TrimPrefix(cli.ReadFile(file, "a class list").Data, []byte("\ufeff"))
+// readTable reads the rows of a CSV file, in the encodings and with the separators that spreadsheets use. It returns at
+// least one row.
+func readTable(file string) ([][]string, error) {
+	if slices.Contains([]string{".xlsx", ".xls", ".ods", ".numbers"}, strings.ToLower(filepath.Ext(file))) {
+		return nil, fmt.Errorf("%s is a spreadsheet; save the class list as CSV", file)
+	}
+	list, err := cli.ReadFile(file, "a class list")
+	if err != nil {
+		return nil, err
+	}
+	text := bytes.TrimPrefix(list.Data, []byte("\ufeff"))
 	if !utf8.Valid(text) { // Excel on Windows
-		text = cli.Got(charmap.Windows1252.NewDecoder().Bytes(text))
+		text, err = charmap.Windows1252.NewDecoder().Bytes(text)
+		if err != nil {
+			return nil, err
+		}
 	}
 	table := csv.NewReader(bytes.NewReader(text))
 	table.FieldsPerRecord, table.TrimLeadingSpace = -1, true
@@ -107,9 +126,13 @@ func readTable(file string) [][]string {
 		}
 	}
 	rows, err := table.ReadAll()
-	cli.Refuse(err != nil, "%s: %v", file, err)
-	cli.Refuse(len(rows) == 0, "%s: the class list is empty", file)
-	return rows
+	if err != nil {
+		return nil, fmt.Errorf("%s: %v", file, err)
+	}
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("%s: the class list is empty", file)
+	}
+	return rows, nil
 }
 
 // names are what a student may be called in a session: each ID, the address, and the part of it before the @.

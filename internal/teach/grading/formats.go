@@ -90,28 +90,29 @@ func classOf(scenario *scenario.Scenario, all []*submission) *class {
 	return c
 }
 
-func (c *class) write(s *cli.Streams, format cli.Choice) {
+// write prints the grades in the given format.
+func (c *class) write(s *cli.Streams, format cli.Choice) error {
 	switch format {
 	case "csv":
-		c.csv(s)
+		return c.csv(s)
 	case "json":
-		cli.WriteDocuments(s.Out, "json", c.Students)
+		return cli.WriteDocuments(s.Out, "json", c.Students)
 	case "junit":
-		c.junit(s)
+		return c.junit(s)
 	case "html":
-		c.html(s)
+		return c.html(s)
 	case "table":
-		c.table(s)
+		return c.table(s)
 	default:
-		c.platform(s, format)
+		return c.platform(s, format)
 	}
 }
 
 //go:embed platforms.yaml
 var platforms string
 
-// platform writes what a learning platform wants to read of each student: platforms.yaml has a template for each.
-func (c *class) platform(s *cli.Streams, name cli.Choice) {
+// platform writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
+func (c *class) platform(s *cli.Streams, name cli.Choice) error {
 	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).Judged,
 		"said": (*submission).Said, "share": (*submission).Share,
 		"date": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }, "join": strings.Join,
@@ -121,29 +122,33 @@ func (c *class) platform(s *cli.Streams, name cli.Choice) {
 	for _, h := range c.Students {
 		var text bytes.Buffer
 		var document any
-		cli.Check(t.ExecuteTemplate(&text, string(name), h))
-		cli.Check(yaml.Unmarshal(text.Bytes(), &document))
+		if err := t.ExecuteTemplate(&text, string(name), h); err != nil {
+			return err
+		}
+		if err := yaml.Unmarshal(text.Bytes(), &document); err != nil {
+			return err
+		}
 		documents = append(documents, document)
 	}
-	cli.WriteDocuments(s.Out, "json", documents)
+	return cli.WriteDocuments(s.Out, "json", documents)
 }
 
 //go:embed class.txt
 var table string
 
 // table shows a line for each learner and what went wrong most often.
-func (c *class) table(s *cli.Streams) {
+func (c *class) table(s *cli.Streams) error {
 	printable.Clean(c)
 	page := layout.Page{Writer: s.Out, Width: math.MaxInt}
 	if s.OutTerm {
 		page.Width = s.Style("never").Width
 	}
-	cli.Check(page.Fill(table, template.FuncMap{"clock": story.Clock, "judged": (*submission).Judged,
-		"length": (*submission).Length}, c))
+	return page.Fill(table, template.FuncMap{"clock": story.Clock, "judged": (*submission).Judged,
+		"length": (*submission).Length}, c)
 }
 
 // csv writes a line for each learner, with a column for each entry of grade and harm.
-func (c *class) csv(s *cli.Streams) {
+func (c *class) csv(s *cli.Streams) error {
 	// What a student has chosen must be no formula, which a spreadsheet would calculate.
 	cell := func(text string) string {
 		if text != "" && strings.ContainsRune("=+-@", rune(text[0])) {
@@ -166,33 +171,37 @@ func (c *class) csv(s *cli.Streams) {
 		}
 		rows = append(rows, row)
 	}
-	cli.Check(csv.NewWriter(s.Out).WriteAll(rows))
+	return csv.NewWriter(s.Out).WriteAll(rows)
 }
 
 // junit writes a suite for each learner, and a case for each entry.
-func (c *class) junit(s *cli.Streams) {
+func (c *class) junit(s *cli.Streams) error {
 	var runs []*story.Run
 	for _, h := range c.Students {
 		run := &story.Run{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.Length()}
 		for _, e := range h.Judged() {
+			verdict := runner.Fail
+			if e.Held {
+				verdict = runner.Pass
+			}
 			run.Expectations = append(run.Expectations, runner.ExpectationResult{Name: e.Name,
-				Verdict: map[bool]string{true: runner.Pass, false: runner.Fail}[e.Held],
+				Verdict: verdict,
 				Detail:  cmp.Or(h.Error, h.NotExamined(), e.Detail)})
 		}
 		runs = append(runs, run)
 	}
-	cli.Check(story.JUnit(s.Out, runs))
+	return story.JUnit(s.Out, runs)
 }
 
 //go:embed class.html
 var markup string
 
 // html writes the teacher's page. It says nothing about the drill that students may not know afterwards.
-func (c *class) html(s *cli.Streams) {
+func (c *class) html(s *cli.Streams) error {
 	printable.Clean(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
-	cli.Check(pages.Fill(cli.Exact(s.Out, false), markup, template.FuncMap{"share": share,
-		"judged": (*submission).Judged, "length": (*submission).Length}, c))
+	return pages.Fill(cli.Exact(s.Out, false), markup, template.FuncMap{"share": share,
+		"judged": (*submission).Judged, "length": (*submission).Length}, c)
 }
 
 // Judged returns all entries as platforms add them up: what harm costs is less than nothing, and worth nothing. Detail

@@ -37,7 +37,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Request is what `ksim grade` is asked.
+// Request holds the options of `ksim grade`.
 type Request struct {
 	Drill  string
 	Class  string // the file of the class list; "": there is none
@@ -82,17 +82,31 @@ func (p *played) fail(err error) {
 	*p = played{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
 }
 
-// Do plays what was handed in again, and writes the grades.
-func (o *Request) Do(s *cli.Streams, args []string) {
+// Do replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
+func (o *Request) Do(s *cli.Streams, args []string) error {
 	o.Drill = args[0]
-	scenario, exam := subject(s, o.Drill)
-	class, all := readClass(o.Class), gather(args[1:], o.Drill, o.Class)
-	o.findOwners(s, class, all)
+	scenario, exam, err := loadSubject(s, o.Drill)
+	if err != nil {
+		return err
+	}
+	class, err := readClass(o.Class)
+	if err != nil {
+		return err
+	}
+	all, err := gather(args[1:], o.Drill, o.Class)
+	if err != nil {
+		return err
+	}
+	if err := o.findOwners(s, class, all); err != nil {
+		return err
+	}
 	parts := 1
 	if exam != nil {
 		parts = len(exam.Drills)
 	}
-	cli.Must(o.play(s, scenario, parts, all))
+	if err := o.play(s, scenario, parts, all); err != nil {
+		return cli.InternalError(err)
+	}
 	for _, h := range all {
 		h.belongs(class)
 		for _, note := range h.Odd {
@@ -114,27 +128,42 @@ func (o *Request) Do(s *cli.Streams, args []string) {
 	sameLines(all)
 	all = append(all, absent(class, all, scenario)...)
 	o.notes(s, all)
-	classOf(scenario, all).write(s, o.Output)
-	if failed {
-		cli.Exit(cli.ExitInternal, "ksim failed on at least one session; its students are not to blame")
+	if err := classOf(scenario, all).write(s, o.Output); err != nil {
+		return err
 	}
+	if failed {
+		return cli.StatusErrorf(cli.ExitInternal, "ksim failed on at least one session; its students are not to blame")
+	}
+	return nil
 }
 
-// subject returns what is graded: a drill, or an exam as a drill that has an entry for each of its drills.
-func subject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam) {
-	if exam := cli.ExamOf(word, false); exam != nil {
-		return exam.Whole(), exam.Exam
+// loadSubject loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
+// For a single drill, the exam is nil.
+func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, error) {
+	exam, err := cli.ExamOf(word, false)
+	if err != nil {
+		return nil, nil, err
 	}
-	in := (&cli.Request{AsWritten: true}).LoadWhole(s, word)[0]
-	in.MustBeDrill()
-	return in.Scenario, nil
+	if exam != nil {
+		return exam.Whole(), exam.Exam, nil
+	}
+	loaded, err := (&cli.Request{AsWritten: true}).LoadWhole(s, word)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := loaded[0].CheckDrill(); err != nil {
+		return nil, nil, err
+	}
+	return loaded[0].Scenario, nil, nil
 }
 
 // gather lists the sessions in files and folders, by name. It leaves out the teacher's own files.
-func gather(words []string, own ...string) (all []*submission) {
+func gather(words []string, own ...string) (all []*submission, err error) {
 	for _, word := range words {
 		info, err := os.Stat(word)
-		cli.Refuse(err != nil, "%s: %s", word, files.Reason(err))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %s", word, files.Reason(err))
+		}
 		if !info.IsDir() {
 			all = append(all, &submission{File: word, names: namesOf(word), Written: info.ModTime()})
 			continue
@@ -163,10 +192,14 @@ func gather(words []string, own ...string) (all []*submission) {
 			all = append(all, h)
 			return nil
 		})
-		cli.Refuse(err != nil, "%s: %s", word, files.Reason(err))
-		cli.Refuse(len(all) == found, "%s: there is no file in this folder", word)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %s", word, files.Reason(err))
+		}
+		if len(all) == found {
+			return nil, fmt.Errorf("%s: there is no file in this folder", word)
+		}
 	}
-	return all
+	return all, nil
 }
 
 // canvas matches the name of a file from Canvas: the student with a number, a number of the file, and its own name.
@@ -183,16 +216,27 @@ func namesOf(file string) []string {
 }
 
 // read reads a session, and checks that it can be played.
-func (p *played) read(file string, scenario *scenario.Scenario) *drill.Session {
+func (p *played) read(file string, scenario *scenario.Scenario) (*drill.Session, error) {
 	text, err := files.Read(file, source.MaxBytes)
-	cli.Refuse(err != nil, "%s", files.Reason(err))
-	cli.Refuse(len(bytes.TrimSpace(text)) == 0, "the file is empty")
+	if err != nil {
+		return nil, fmt.Errorf("%s", files.Reason(err))
+	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return nil, errors.New("the file is empty")
+	}
 	p.Strange = !drill.Saved(text)
-	session := cli.Got(drill.Read(file, text))
-	cli.Check(session.For(scenario))
-	cli.Refuse(session.Drill == "" && !session.Calls(), "no line of this text is a command")
+	session, err := drill.Read(file, text)
+	if err != nil {
+		return nil, err
+	}
+	if err := session.For(scenario); err != nil {
+		return nil, err
+	}
+	if session.Drill == "" && !session.Calls() {
+		return nil, errors.New("no line of this text is a command")
+	}
 	p.Strange = false
-	return session
+	return session, nil
 }
 
 // notes tells the teacher what to look at.
@@ -247,7 +291,9 @@ func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, 
 		h := all[i]
 		if h.Error == "" {
 			t := task{o.Drill, h.File, h.owner, o.Seeds, heap}
-			t.grade(&h.played, limits)
+			if err := t.grade(&h.played, limits); err != nil {
+				return err
+			}
 			h.Error = printable.Line(h.Error)
 		}
 		if h.Result == nil {
@@ -257,11 +303,17 @@ func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, 
 	})
 }
 
-// grade has a worker play a file. The worker may not survive it.
-func (t *task) grade(p *played, limits fence.Limits) {
+// grade plays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
+// that is recorded in p too. An error means that no worker could be started.
+func (t *task) grade(p *played, limits fence.Limits) error {
 	var in, out bytes.Buffer
-	cli.Check(gob.NewEncoder(&in).Encode(t))
-	worker := cli.Got(fence.Start([]string{Worker}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out }))
+	if err := gob.NewEncoder(&in).Encode(t); err != nil {
+		return err
+	}
+	worker, err := fence.Start([]string{Worker}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
+	if err != nil {
+		return err
+	}
 	ended := worker.Wait()
 	var over *fence.OverError
 	if errors.As(ended, &over) {
@@ -271,32 +323,39 @@ func (t *task) grade(p *played, limits fence.Limits) {
 	} else if p.Result != nil && p.Harm == nil { // gob does not tell an empty list from none
 		p.Harm = []drill.Entry{}
 	}
+	return nil
 }
 
-// Work is what a worker does: it reads a task, and writes what came of it.
-func Work(s *cli.Streams, _ []string) {
+// Work is the main function of a worker process. It reads a task from standard input and writes the result to standard
+// output.
+func Work(s *cli.Streams, _ []string) error {
 	var t task
-	cli.Check(gob.NewDecoder(s.In).Decode(&t))
+	if err := gob.NewDecoder(s.In).Decode(&t); err != nil {
+		return err
+	}
 	var p played
-	if err := cli.Safely(func() { t.play(s, &p) }); err != nil {
+	if err := cli.Safely(func() error { return t.play(s, &p) }); err != nil {
 		p.fail(err)
 	}
-	cli.Check(gob.NewEncoder(cli.Exact(s.Out, false)).Encode(p))
+	return gob.NewEncoder(cli.Exact(s.Out, false)).Encode(p)
 }
 
-// play plays a session several times, with other chance after done, and keeps the worst result. What the session says
-// decides which variant is played: there it was typed.
-func (t *task) play(s *cli.Streams, p *played) {
+// play replays a session in the variant of the drill in which it was typed, and stores the result in p. It does so
+// t.Seeds times, with different randomness after "done", and keeps the worst result.
+func (t *task) play(s *cli.Streams, p *played) error {
 	keeper := memory.Keep(t.Heap)
-	sc, exam := subject(s, t.Drill)
+	sc, exam, err := loadSubject(s, t.Drill)
+	if err != nil {
+		return err
+	}
 	replay := func(session *drill.Session, o drill.Options) (*drill.Result, error) {
 		if exam != nil {
 			return exam.Grade(session, o)
 		}
 		return drill.Grade(sc, session, o)
 	}
-	var session *drill.Session
-	if err := cli.Checked(func() { session = p.read(t.File, sc) }); err != nil {
+	session, err := p.read(t.File, sc)
+	if err != nil {
 		p.Error = err.Error()
 		var problems *source.Problems
 		if errors.As(err, &problems) {
@@ -305,7 +364,7 @@ func (t *task) play(s *cli.Streams, p *played) {
 				p.Error = fmt.Sprintf("the file is damaged: line %d: %s", first.Line, first.Message)
 			}
 		}
-		return
+		return nil
 	}
 	p.Says, p.Minutes, p.OtherKsim = session.Student, session.Minutes, session.OtherKsim(driven.SavedBy())
 	for n := range uint64(t.Seeds) {
@@ -316,7 +375,11 @@ func (t *task) play(s *cli.Streams, p *played) {
 		if n > 0 {
 			o.Chance = &n
 		}
-		if result := cli.Got(replay(session, o)); p.Result == nil || p.Better(result) {
+		result, err := replay(session, o)
+		if err != nil {
+			return err
+		}
+		if p.Result == nil || p.Better(result) {
 			result.After = nil // nobody asks for it
 			p.Result = result
 		}
@@ -329,14 +392,18 @@ func (t *task) play(s *cli.Streams, p *played) {
 			drills = append(drills, part.Scenario)
 		}
 	}
-	p.look(session, drills)
+	return p.inspect(session, drills)
 }
 
-// look finds out what a session has that a teacher wants to know of.
-func (p *played) look(session *drill.Session, drills []*scenario.Scenario) {
+// inspect records what was typed in a session, and anything unusual that a teacher should know about.
+func (p *played) inspect(session *drill.Session, drills []*scenario.Scenario) error {
 	solutions, own := "", map[string]bool{}
 	for _, s := range drills {
-		for _, solution := range cli.Got(s.ForSeed(p.Seed)).Solutions {
+		variant, err := s.ForSeed(p.Seed)
+		if err != nil {
+			return err
+		}
+		for _, solution := range variant.Solutions {
 			solutions += solution.Run + "\n"
 		}
 	}
@@ -359,4 +426,5 @@ func (p *played) look(session *drill.Session, drills []*scenario.Scenario) {
 	if session.Drill != "" && p.Open { // a script need not say it
 		p.Odd = append(p.Odd, "the file does not end with done: either it was cut off, or the student had not finished")
 	}
+	return nil
 }

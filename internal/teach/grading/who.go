@@ -91,8 +91,8 @@ func hasName(file, person string) bool {
 	return slices.Contains(there, strings.Join(words, "")) || slices.Contains(there, last)
 }
 
-// findOwners finds out who has handed in each file, as far as everything but the session itself says.
-func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submission) {
+// findOwners determines who handed in each file, from all evidence except the session itself.
+func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submission) error {
 	for _, h := range all {
 		h.owner = ownName(h, all)
 		first, _ := tries(h.owner)
@@ -102,7 +102,11 @@ func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submissio
 			h.owner = first
 		}
 		if o.Output == "gradescope" {
-			if users := gradescopeUsers(h.File); len(users) > 0 {
+			users, err := gradescopeUsers(h.File)
+			if err != nil {
+				return err
+			}
+			if len(users) > 0 {
 				h.owner, h.names = users[0].Email, nil
 				for _, user := range users {
 					h.names = append(h.names, user.Email, user.Name)
@@ -118,6 +122,7 @@ func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submissio
 			h.folder = h.names[0]
 		}
 	}
+	return nil
 }
 
 // ownName returns the name of a file, or if files in other folders are called alike, that of the innermost folder that
@@ -144,8 +149,11 @@ func ownName(h *submission, all []*submission) string {
 // gradescopeUsers reads who has handed in a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). The
 // platform's file stands beside the folder of the submission. There students may have put one of their own, so the
 // outermost counts. None is no error: the teacher tries the autograder at home.
-func gradescopeUsers(file string) []classmate {
-	path := cli.Got(filepath.Abs(file))
+func gradescopeUsers(file string) ([]classmate, error) {
+	path, err := filepath.Abs(file)
+	if err != nil {
+		return nil, err
+	}
 	for at, letter := range path { // each folder ends with a separator
 		beside := path[:at+1] + "submission_metadata.json"
 		if letter != filepath.Separator {
@@ -156,10 +164,12 @@ func gradescopeUsers(file string) []classmate {
 		var submission struct{ Users []classmate }
 		text, err := os.ReadFile(beside)
 		err = cmp.Or(err, json.Unmarshal(text, &submission))
-		cli.Refuse(err != nil, "%s:1:1: %s", beside, files.Reason(err))
-		return submission.Users
+		if err != nil {
+			return nil, fmt.Errorf("%s:1:1: %s", beside, files.Reason(err))
+		}
+		return submission.Users, nil
 	}
-	return nil
+	return nil, nil
 }
 
 // find returns the place in a class of the student whom a session calls so: by ID, else by another one, else by a name

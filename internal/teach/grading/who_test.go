@@ -26,7 +26,9 @@ func whose(t *testing.T, o *Request, class []classmate, files ...submitted) []*s
 		all = append(all, &submission{File: f.file, names: namesOf(f.file), played: played{Result: result, Says: f.says}})
 	}
 	s := &cli.Streams{Getenv: func(name string) string { return map[string]string{"OWNER": "octo-ann"}[name] }}
-	o.findOwners(s, class, all)
+	if err := o.findOwners(s, class, all); err != nil {
+		panic(err)
+	}
 	for i, h := range all {
 		h.belongs(class)
 		assert.Equal(t, files[i].student, h.Student, "%s, which names %q", files[i].file, files[i].says)
@@ -76,7 +78,8 @@ const classList = "\ufeffID;Name;Email;Section\r\n4711;Ann Smith;ann.smith@examp
 func TestAClassListKnowsItsStudents(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(file, []byte(classList), 0o644))
-	class := readClass(file)
+	class, err := readClass(file)
+	require.NoError(t, err)
 	assert.Equal(t, classmate{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
 	files := whose(t, &Request{}, class,
 		submitted{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
@@ -114,7 +117,8 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-		got := readClass(file)
+		got, err := readClass(file)
+		require.NoError(t, err)
 		require.Len(t, got, 1, text)
 		want.others = append([]string{}, want.others...)
 		assert.Equal(t, want, got[0], text)
@@ -122,10 +126,11 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
 		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty"} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-		err := cli.Checked(func() { readClass(file) })
+		_, err := readClass(file)
 		assert.ErrorContains(t, err, wrong, text)
 	}
-	assert.ErrorContains(t, cli.Checked(func() { readClass("class.xlsx") }), "save the class list as CSV")
+	_, err := readClass("class.xlsx")
+	assert.ErrorContains(t, err, "save the class list as CSV")
 }
 
 // TestStudentsWithOneName: the teacher learns that there are two of them, and how to say whose the file is.
@@ -178,7 +183,8 @@ func TestEveryFileOfAFolderIsListed(t *testing.T) {
 	}
 	class := filepath.Join(folder, "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id\nann\n"), 0o644))
-	found := gather([]string{folder}, "node-repair", class)
+	found, err := gather([]string{folder}, "node-repair", class)
+	require.NoError(t, err)
 	require.Len(t, found, 4, "each student stands in the list")
 	assert.Empty(t, found[0].Error)
 	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].names)

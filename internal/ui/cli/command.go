@@ -1,10 +1,10 @@
-// Package cli is what the commands of ksim share: the streams that they read and write, the formats of their answers,
-// exit statuses, finding and reading the scenarios that a command line names, and playing them side by side.
+// Package cli contains what the commands of ksim share: their input and output streams, output formats, exit statuses,
+// flag types, loading the scenarios that a command line names, and running them in parallel.
 //
-// What always holds: a command has no error to return. Whatever is wrong ends it (Check, Refuse, Exit), and Main prints
-// why.
+// A command returns an error to fail. A StatusError carries an exit status; any other error is a mistake in the user's
+// request and leads to ExitUsage.
 //
-// Start reading at Streams and at LoadMoments.
+// Start reading at Streams and Request.Load.
 package cli
 
 import (
@@ -22,98 +22,24 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// Exit statuses, as ksim help exit-codes lists them; ExitInterrupted is a shell's 128 + SIGINT.
-const (
-	ExitOK          = 0
-	ExitFailed      = 1 // an expectation did not hold
-	ExitUsage       = 2 // the request is wrong; nothing was run
-	ExitInternal    = 3 // ksim itself failed
-	ExitInterrupted = 130
-)
-
-// StatusError ends the program with another status than ExitUsage. An empty message has been said already.
-type StatusError struct {
-	Status  int
-	Message string
-}
-
-func (e *StatusError) Error() string { return e.Message }
-
 // Doer is what a command does. If the command has flags, it is a struct, and their values are in its fields.
 type Doer interface {
-	Do(s *Streams, args []string)
+	Do(s *Streams, args []string) error
 }
 
 // Func is a Doer without flags.
-type Func func(s *Streams, args []string)
+type Func func(s *Streams, args []string) error
 
 // Do calls the function.
-func (f Func) Do(s *Streams, args []string) { f(s, args) }
-
-// Check ends a command with an error, if there is one, as cmdutil.CheckErr does in kubectl. What was deferred is done.
-// An error that is no StatusError says what is wrong with the request.
-func Check(err error) {
-	if err != nil {
-		panic(ended{err})
-	}
-}
-
-type ended struct{ error }
-
-// Got is Check for what returns a value, too.
-func Got[T any](value T, err error) T {
-	Check(err)
-	return value
-}
-
-// Refuse ends a command if its request is wrong, and says what is.
-func Refuse(wrong bool, format string, args ...any) {
-	if wrong {
-		Check(fmt.Errorf(format, args...))
-	}
-}
-
-// Exit ends a command with a status, and says why; "": that was told already.
-func Exit(status int, format string, args ...any) {
-	Check(&StatusError{status, fmt.Sprintf(format, args...)})
-}
-
-// Verdict ends a command whose report has told already that not all expectations held.
-func Verdict(held bool) {
-	if !held {
-		Exit(ExitFailed, "")
-	}
-}
-
-// Must ends a command with an error that is a failure of ksim itself, if there is one.
-func Must(err error) {
-	if err != nil {
-		Exit(ExitInternal, "ksim failed: %v", err)
-	}
-}
-
-// Checked calls a function, and returns the error with which Check has ended it.
-func Checked(do func()) (err error) {
-	defer func() {
-		switch r := recover().(type) {
-		case nil:
-		case ended:
-			err = r.error
-		default:
-			panic(r)
-		}
-	}()
-	do()
-	return nil
-}
+func (f Func) Do(s *Streams, args []string) error { return f(s, args) }
 
 // Command makes a command. Its use names the arguments: `<scenario>` is wanted, `[scenario]` is not, and `<file>...`
 // may be several.
 func Command(s *Streams, use string, what Doer) *cobra.Command {
 	return &cobra.Command{Use: use, Args: fits, ValidArgsFunction: complete,
-		Run: func(c *cobra.Command, args []string) {
+		RunE: func(c *cobra.Command, args []string) error {
 			s.Command = c
-			what.Do(s, args)
+			return what.Do(s, args)
 		}}
 }
 

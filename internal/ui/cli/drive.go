@@ -19,7 +19,7 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// Driver is what somebody asks who drives a session: at a prompt, on the screen or on a page.
+// Driver holds the options of an interactive session: at a prompt, in the terminal UI or on a web page.
 type Driver struct {
 	Request
 	Student string // their ID; "": nobody's
@@ -45,14 +45,17 @@ func (s *Speed) String() string { return fmt.Sprint(float64(*s)) }
 // Type names the value in the help.
 func (*Speed) Type() string { return "number" }
 
-// Open plays a scenario until somebody can drive it. Its seed is that of the command line, of the student, or its own.
-func (o *Driver) Open(in Input) *session.Session {
+// Open starts a session and runs it until it can take commands. The seed comes from the command line, else from the
+// student's ID, else from the scenario.
+func (o *Driver) Open(in Input) (*session.Session, error) {
 	how := in.Moment.Options
 	how.Student, how.Exam, how.Set = o.Student, o.Exam, slices.Concat(how.Set, o.Set)
 	how.OnPage = runtime.GOOS == "js"
-	Refuse(o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
-		o.Student != printable.Line(o.Student) || len(o.Student) > 200), // ksim grade looks for it in a folder
-		"--student: %q, want an ID that can be the name of a file", o.Student)
+	// ksim grade looks for the ID among file names.
+	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
+		o.Student != printable.Line(o.Student) || len(o.Student) > 200) {
+		return nil, fmt.Errorf("--student: %q, want an ID that can be the name of a file", o.Student)
+	}
 	if o.Seed != nil { // a saved session may have brought it after the scenario was loaded
 		how.Seed = *o.Seed
 	} else if o.Student != "" {
@@ -64,43 +67,57 @@ func (o *Driver) Open(in Input) *session.Session {
 	var refused *runner.RefusedError
 	if errors.As(err, &stuck) || errors.As(err, &refused) {
 		if !in.Judged() {
-			Check(in.CannotBegin(err))
+			return nil, in.CannotBegin(err)
 		}
-		Exit(ExitFailed, "%v", err)
+		return nil, StatusErrorf(ExitFailed, "%v", err)
 	}
-	Must(err)
-	return f
+	if err != nil {
+		return nil, InternalError(err)
+	}
+	return f, nil
 }
 
 // Live loads a scenario for real clients. With realTime, its clocks show the real time, unless it sets them itself:
 // clients compare the times in objects with their own. No two such runs are the same.
-func (o *Driver) Live(word string, realTime bool) Input {
-	in := o.Load(word)[0]
-	Refuse(in.Sealed(), "%s is sealed for learners: real clients cannot use its cluster", in.Word)
+func (o *Driver) Live(word string, realTime bool) (Input, error) {
+	in, err := o.LoadOne(word)
+	if err != nil {
+		return Input{}, err
+	}
+	if in.Sealed() {
+		return Input{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
+	}
 	if realTime && in.Cluster.Clock.IsZero() && in.Messages == nil {
 		o.AsWritten = o.AsWritten || len(in.Changes()) == 0 // the clock alone makes no variant
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
-		in = o.Load(word)[0]
+		return o.LoadOne(word)
 	}
-	return in
+	return in, nil
 }
 
-// Play plays the scenario that a word means up to the time that it names.
-func (o *Driver) Play(word string) *session.Session {
+// Play opens a session of the scenario that word names, at the time that it names.
+func (o *Driver) Play(word string) (*session.Session, error) {
 	o.Learner = true
-	moment := MomentOf(word)
+	moment, err := MomentOf(word)
+	if err != nil {
+		return nil, err
+	}
 	if set := slices.Concat(moment.Set, o.Set); !o.Watched && !moment.Timed && len(set) > 0 {
 		o.AsWritten = staysADrill(moment.Word, set)
 	}
-	in := o.Load(word)[0]
-	Refuse(in.Sealed() && (o.Watched || in.Moment.Timed),
-		"%s is sealed for learners: it opens at its prompt only", in.Word)
+	in, err := o.LoadOne(word)
+	if err != nil {
+		return nil, err
+	}
+	if in.Sealed() && (o.Watched || in.Moment.Timed) {
+		return nil, fmt.Errorf("%s is sealed for learners: it opens at its prompt only", in.Word)
+	}
 	if o.Watched {
 		in.Moment.At = 0
 	} else if drill.Is(in.Scenario) && !in.Moment.Timed { // with a time, one wants to watch
 		in.Moment.Drill = "play"
-	} else {
-		Refuse(o.Student != "", "--student: %s is no drill: there is nothing to hand in", in.Word)
+	} else if o.Student != "" {
+		return nil, fmt.Errorf("--student: %s is no drill: there is nothing to hand in", in.Word)
 	}
 	return o.Open(in)
 }

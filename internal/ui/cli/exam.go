@@ -20,46 +20,82 @@ type Exam struct {
 	Inputs []Input // one for each drill
 }
 
-// ExamOf reads the exam that a word of the command line means; nil: it means something else. Only learners may open a
-// sealed one.
-func ExamOf(word string, learner bool) *Exam {
+// ExamOf loads the exam that a word of the command line names. It returns nil and no error if the word names something
+// else. A sealed exam is refused unless learner is true.
+func ExamOf(word string, learner bool) (*Exam, error) {
 	file := ScenarioIn(word)
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
-		return nil
+		return nil, nil
 	}
 	data, err := files.Read(file, source.MaxBytes)
 	if err != nil || !drill.IsExam(data) {
-		return nil // what is wrong with it is told where a scenario is wanted
+		return nil, nil // The problem is reported when the file is loaded as a scenario.
 	}
-	Refuse(file != word, "%s: an exam has no time and no parameters; want %s", word, file)
-	e := &Exam{Exam: Got(drill.ReadExam(word, data))}
-	Refuse(e.Sealed() && !learner, "%s is sealed for learners: only ksim drill opens it", word)
+	if file != word {
+		return nil, fmt.Errorf("%s: an exam has no time and no parameters; want %s", word, file)
+	}
+	parsed, err := drill.ReadExam(word, data)
+	if err != nil {
+		return nil, err
+	}
+	e := &Exam{Exam: parsed}
+	if e.Sealed() && !learner {
+		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill opens it", word)
+	}
 	var wrong []error
 	for i := range e.Drills {
-		wrong = append(wrong, Checked(func() {
-			in := drillOf(&e.Drills[i], word)
-			in.MustBeDrill()
-			Refuse(slices.ContainsFunc(e.Inputs, func(other Input) bool { return other.Name == in.Name }),
-				"%s: two of its drills are called %s; want different names, which tell apart what is typed", word, in.Name)
-			e.Inputs, e.Drills[i].Scenario = append(e.Inputs, in), in.Scenario
-		}))
+		wrong = append(wrong, e.loadDrill(&e.Drills[i], word))
 	}
-	Check(errors.Join(wrong...))
-	return e
+	if err := errors.Join(wrong...); err != nil {
+		return nil, err
+	}
+	return e, nil
 }
 
-// drillOf finds a drill of the exam in a file.
-func drillOf(p *drill.Part, exam string) Input {
+// loadDrill loads one drill of the exam in the given file, and adds it to e.Inputs.
+func (e *Exam) loadDrill(p *drill.Part, file string) error {
+	in, err := drillOf(p, file)
+	if err != nil {
+		return err
+	}
+	if err := in.CheckDrill(); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(e.Inputs, func(other Input) bool { return other.Name == in.Name }) {
+		return fmt.Errorf("%s: two of its drills are called %s; want different names, which tell apart what is typed",
+			file, in.Name)
+	}
+	e.Inputs = append(e.Inputs, in)
+	p.Scenario = in.Scenario
+	return nil
+}
+
+// drillOf loads a drill from the library, from the exam's folder, or from its sealed copy inside the exam.
+func drillOf(p *drill.Part, exam string) (Input, error) {
 	word := p.Drill
 	if p.Sealed == "" {
-		return (&Request{}).Load(Got(locateDrill(word, exam)))[0]
+		located, err := locateDrill(word, exam)
+		if err != nil {
+			return Input{}, err
+		}
+		return (&Request{}).LoadOne(located)
 	}
 	from, sealed, err := drill.Unseal(exam, []byte("\n"+p.Sealed))
-	Refuse(!sealed, "%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
-	Check(err)
-	in := Input{Word: word, Moment: MomentOf(word), read: []scenario.Source{from}}
-	in.parse(&Request{})
-	return in
+	if !sealed {
+		return Input{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
+	}
+	if err != nil {
+		return Input{}, err
+	}
+	moment, err := MomentOf(word)
+	if err != nil {
+		return Input{}, err
+	}
+	in := Input{Word: word, Moment: moment, read: []scenario.Source{from}}
+	if err := in.parse(&Request{}); err != nil {
+		return Input{}, err
+	}
+	return in, nil
 }
 
 // locateDrill returns the name of a built-in drill, or the path of a drill's file. The file must be inside the exam's
@@ -86,27 +122,36 @@ func locateDrill(name, exam string) (string, error) {
 }
 
 // Unpack returns words that name the drills. Those of a sealed exam are written to files in a folder.
-func (e *Exam) Unpack(folder string) (words []string) {
+func (e *Exam) Unpack(folder string) (words []string, err error) {
 	for i, p := range e.Drills {
 		word := e.Inputs[i].Word
 		if p.Sealed != "" {
 			word = filepath.Join(folder, p.Scenario.Name+".yaml")
-			Check(os.WriteFile(word, []byte(p.Sealed), 0o600))
+			if err := os.WriteFile(word, []byte(p.Sealed), 0o600); err != nil {
+				return nil, err
+			}
 		}
 		words = append(words, word)
 	}
-	return words
+	return words, nil
 }
 
-// Unfold returns words of the command line with the drills of each exam in its place.
-func Unfold(words []string) (all []string) {
+// Unfold replaces each exam among the words with its drills.
+func Unfold(words []string) (all []string, err error) {
 	for _, word := range words {
-		exam := ExamOf(word, false)
+		exam, err := ExamOf(word, false)
+		if err != nil {
+			return nil, err
+		}
 		if exam == nil {
 			all = append(all, word)
 			continue
 		}
-		all = append(all, exam.Unpack("")...) // it is not sealed
+		drills, err := exam.Unpack("") // The exam is not sealed, so no folder is needed.
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, drills...)
 	}
-	return all
+	return all, nil
 }

@@ -34,25 +34,25 @@ import (
 //go:embed clusters/*.yaml
 var clusters embed.FS // never written to
 
-// Find returns the file that a person means by a word: a built-in scenario's name, or a path.
-func Find(word string) scenario.Source {
+// Find reads the scenario that a word names: a built-in scenario or a file.
+func Find(word string) (scenario.Source, error) {
 	if slices.Contains(scenario.Builtins(), word) {
-		return Got(scenario.Builtin(word))
+		return scenario.Builtin(word)
 	}
 	if IsFile(word) {
 		return ReadFile(word, "a scenario file")
 	}
 	text, err := clusters.ReadFile("clusters/" + word + ".yaml")
 	if err != nil {
-		Check(fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(word)))
+		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(word))
 	}
-	return scenario.Source{Name: word, Data: text}
+	return scenario.Source{Name: word, Data: text}, nil
 }
 
-// HasObjects reports whether a word means a file with Kubernetes objects.
-func HasObjects(word string) (has bool) {
-	_ = Checked(func() { has = scenario.IsManifest(Find(ScenarioIn(word)).Data) }) // what cannot be read has none
-	return has
+// HasObjects reports whether a word names a readable file with Kubernetes objects.
+func HasObjects(word string) bool {
+	from, err := Find(ScenarioIn(word))
+	return err == nil && scenario.IsManifest(from.Data)
 }
 
 // IsFile reports whether a word means a file, and no built-in scenario: there is such a file, or the word looks so.
@@ -63,19 +63,28 @@ func IsFile(word string) bool {
 }
 
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
-func ReadFile(word, wanted string) scenario.Source {
+func ReadFile(word, wanted string) (scenario.Source, error) {
 	data, err := files.Read(word, files.Most)
-	Refuse(errors.Is(err, fs.ErrNotExist), "%s: %s", word, files.Reason(err)) // it has no place
-	Refuse(err != nil, "%s:1:1: %s", word, files.Reason(err))
+	if errors.Is(err, fs.ErrNotExist) { // it has no place
+		return scenario.Source{}, fmt.Errorf("%s: %s", word, files.Reason(err))
+	}
+	if err != nil {
+		return scenario.Source{}, fmt.Errorf("%s:1:1: %s", word, files.Reason(err))
+	}
 	if info, err := os.Stat(word); err == nil && info.IsDir() {
-		Refuse(!dump.IsState(data), "%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s", word, wanted)
+		if !dump.IsState(data) {
+			return scenario.Source{}, fmt.Errorf("%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s",
+				word, wanted)
+		}
 		word = filepath.Clean(word) // without a slash at the end
 	}
 	if from, sealed, err := drill.Unseal(word, data); sealed {
-		Check(err)
-		return from
+		if err != nil {
+			return scenario.Source{}, err
+		}
+		return from, nil
 	}
-	return scenario.Source{Name: word, Data: data, Open: beside(word)}
+	return scenario.Source{Name: word, Data: data, Open: beside(word)}, nil
 }
 
 // beside reads files of the scenario's folder, links followed, and none outside it.
@@ -119,35 +128,55 @@ func LoadMoments(words []string, set ...string) ([]Input, error) {
 	return (&Request{Set: set, AsWritten: true}).moments(words)
 }
 
-func (r *Request) moments(words []string) (loaded []Input, err error) {
+// moments loads the scenarios that the words name, and returns the errors of all of them.
+func (r *Request) moments(words []string) ([]Input, error) {
+	var loaded []Input
 	var wrong []error
 	for _, word := range words {
-		wrong = append(wrong, Checked(func() {
-			in := Input{Word: word, Moment: MomentOf(word)}
-			from := Find(in.Moment.Word)
-			Refuse(drill.IsExam(from.Data), "%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
-				in.Moment.Word)
-			from.Vetted = r.Trusting && slices.Contains(scenario.Builtins(), in.Moment.Word)
-			in.objects = scenario.IsManifest(from.Data)
-			i := slices.IndexFunc(loaded, func(other Input) bool { return in.objects && other.objects })
-			if i < 0 {
-				i, loaded = len(loaded), append(loaded, in)
-			} else {
-				loaded[i].Moment.add(in.Moment)
-			}
-			loaded[i].read = append(loaded[i].read, from)
-		}))
+		in, err := r.read(word)
+		if err != nil {
+			wrong = append(wrong, err)
+			continue
+		}
+		i := slices.IndexFunc(loaded, func(other Input) bool { return in.objects && other.objects })
+		if i < 0 {
+			loaded = append(loaded, in)
+			continue
+		}
+		loaded[i].Moment.add(in.Moment)
+		loaded[i].read = append(loaded[i].read, in.read...)
 	}
 	for i := range loaded {
-		wrong = append(wrong, Checked(func() { loaded[i].parse(r) }))
+		wrong = append(wrong, loaded[i].parse(r))
 	}
 	return loaded, errors.Join(wrong...)
 }
 
-// parse makes the scenario of what was read.
-func (in *Input) parse(r *Request) {
+// read reads the file that a word names, but does not parse it yet.
+func (r *Request) read(word string) (Input, error) {
+	moment, err := MomentOf(word)
+	if err != nil {
+		return Input{}, err
+	}
+	from, err := Find(moment.Word)
+	if err != nil {
+		return Input{}, err
+	}
+	if drill.IsExam(from.Data) {
+		return Input{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
+			moment.Word)
+	}
+	from.Vetted = r.Trusting && slices.Contains(scenario.Builtins(), moment.Word)
+	return Input{Word: word, Moment: moment, read: []scenario.Source{from}, objects: scenario.IsManifest(from.Data)}, nil
+}
+
+// parse builds the scenario from the files that were read.
+func (in *Input) parse(r *Request) error {
 	in.set = r.Set
-	params := paramsOf(slices.Concat(in.Moment.Set, r.Set))
+	params, err := paramsOf(slices.Concat(in.Moment.Set, r.Set))
+	if err != nil {
+		return err
+	}
 	if from := &in.read[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
 		from.Mode = scenario.Variant
 		if r.Expect {
@@ -155,9 +184,12 @@ func (in *Input) parse(r *Request) {
 		}
 	}
 	if in.objects {
-		in.Scenario = Got(scenario.FromObjects(in.read, SideBySide, params...))
+		in.Scenario, err = scenario.FromObjects(in.read, SideBySide, params...)
 	} else {
-		in.Scenario = Got(scenario.Parse(in.read[0], params...))
+		in.Scenario, err = scenario.Parse(in.read[0], params...)
+	}
+	if err != nil {
+		return err
 	}
 	in.Scenario.Seed = cmp.Or(in.Moment.OwnSeed, in.Scenario.Seed)
 	if in.SavedBy != "" && in.SavedBy != session.SavedBy() {
@@ -169,11 +201,12 @@ func (in *Input) parse(r *Request) {
 		}
 	}
 	if in.Sealed() { // it has its files in itself
-		return
+		return nil
 	}
 	for _, name := range in.Beside() {
 		in.Files = append(in.Files, filepath.Join(filepath.Dir(in.Moment.Word), filepath.FromSlash(name)))
 	}
+	return nil
 }
 
 // suggestion returns a command that runs the input with one more setting changed, or "" if none is worth trying.
@@ -229,29 +262,38 @@ func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
 }
 
 // paramsOf reads param=value. A topology may be a file: then its section cluster is the value.
-func paramsOf(set []string) (params []scenario.Param) {
+func paramsOf(set []string) (params []scenario.Param, err error) {
 	for _, setting := range set {
 		name, value, ok := strings.Cut(setting, "=")
-		Refuse(!ok || name == "", "--set: %q, want param=value", setting)
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--set: %q, want param=value", setting)
+		}
 		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") &&
 			IsFile(value) {
-			value = findTopology(value).Value
+			topology, err := findTopology(value)
+			if err != nil {
+				return nil, err
+			}
+			value = topology.Value
 		}
 		for _, earlier := range params {
-			Refuse(earlier.Name == name && earlier.Value != value, "--set: %s is set twice; to try several values, "+
-				"use ksim sweep with --set %[1]s=A,B", name)
+			if earlier.Name == name && earlier.Value != value {
+				return nil, fmt.Errorf("--set: %s is set twice; to try several values, "+
+					"use ksim sweep with --set %[1]s=A,B", name)
+			}
 		}
 		params = append(params, scenario.Param{Name: name, Value: value})
 	}
-	return params
+	return params, nil
 }
 
-// MustBeDrill ends a command if the scenario cannot be graded.
-func (in *Input) MustBeDrill() {
+// CheckDrill returns an error if the scenario is not a drill.
+func (in *Input) CheckDrill() error {
 	if !drill.Is(in.Scenario) {
-		Refuse(true, "%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
+		return fmt.Errorf("%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
 			scenario.SuggestDrills(in.Name))
 	}
+	return nil
 }
 
 // ListedDrills is a table of the drills that are built in, for messages.
@@ -283,33 +325,51 @@ func Replaces(path string, read []string) string {
 }
 
 // findTopology returns the built-in topology of that name, or that of a file with a section cluster.
-func findTopology(word string) *scenario.Topology {
+func findTopology(word string) (*scenario.Topology, error) {
 	if scenario.IsTopology(word) {
-		return Got(scenario.NamedTopology(word))
+		return scenario.NamedTopology(word)
 	}
-	Refuse(!IsFile(word), "unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
-		word, scenario.SuggestTopologies(word))
-	t := Got(scenario.ParseTopology(ReadFile(word, "a file with a section cluster:")))
+	if !IsFile(word) {
+		return nil, fmt.Errorf(
+			"unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
+			word, scenario.SuggestTopologies(word))
+	}
+	from, err := ReadFile(word, "a file with a section cluster:")
+	if err != nil {
+		return nil, err
+	}
+	t, err := scenario.ParseTopology(from)
+	if err != nil {
+		return nil, err
+	}
 	t.Name = word
-	return t
+	return t, nil
 }
 
-// Topologies finds topologies, or ends the command with everything that is wrong with them.
-func Topologies(words []string) (all []*scenario.Topology) {
+// Topologies loads the topologies that the words name. Its error lists the problems of all of them.
+func Topologies(words []string) (all []*scenario.Topology, err error) {
 	var wrong []error
 	for _, word := range words {
-		wrong = append(wrong, Checked(func() { all = append(all, findTopology(word)) }))
+		t, err := findTopology(word)
+		all = append(all, t)
+		wrong = append(wrong, err)
 	}
-	Check(errors.Join(wrong...))
-	return all
+	if err := errors.Join(wrong...); err != nil {
+		return nil, err
+	}
+	return all, nil
 }
 
-// Examined returns what follows from topologies.
-func Examined(words []string) (all []*story.Topology) {
-	for _, t := range Topologies(words) {
+// Examined loads topologies and analyzes which failures each of them survives.
+func Examined(words []string) (all []*story.Topology, err error) {
+	topologies, err := Topologies(words)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range topologies {
 		all = append(all, story.TopologyOf(t.Name, t.Title, t.Spec))
 	}
-	return all
+	return all, nil
 }
 
 // Moment is a scenario as it is named on the command line: quorum-loss@7:12?seed=3&outage=2m means the scenario
@@ -333,15 +393,17 @@ func ScenarioIn(word string) string {
 	return name
 }
 
-// MomentOf parses a word.
-func MomentOf(word string) (m Moment) {
+// MomentOf parses a word such as quorum-loss@7:12?seed=3.
+func MomentOf(word string) (m Moment, err error) {
 	m.Word = ScenarioIn(word)
 	at, settings, _ := strings.Cut(word[len(m.Word):], "?")
 	if m.Timed = at != ""; m.Timed {
 		var ok bool
 		m.At, ok = scenario.ReadClock(at[1:])
-		Refuse(!ok || m.At > scenario.MaxLength, "%s: %q is not a time up to %s; want a time such as 7:12 or 90s "+
-			"after the @", word, at[1:], scenario.Duration(scenario.MaxLength))
+		if !ok || m.At > scenario.MaxLength {
+			return Moment{}, fmt.Errorf("%s: %q is not a time up to %s; want a time such as 7:12 or 90s "+
+				"after the @", word, at[1:], scenario.Duration(scenario.MaxLength))
+		}
 	}
 	for setting := range strings.FieldsFuncSeq(settings, func(r rune) bool { return r == '&' }) {
 		setting = escaped.ReplaceAllStringFunc(setting, func(escape string) string {
@@ -349,21 +411,28 @@ func MomentOf(word string) (m Moment) {
 			return plain
 		})
 		key, value, ok := strings.Cut(setting, "=")
-		Refuse(!ok || key == "", "%s: %q, want param=value after the ?, and & between several", word, setting)
+		if !ok || key == "" {
+			return Moment{}, fmt.Errorf("%s: %q, want param=value after the ?, and & between several", word, setting)
+		}
 		switch key {
 		case "do":
 			act, err := session.ParseAct(value)
-			Refuse(err != nil, "%s: do: %v", word, err)
+			if err != nil {
+				return Moment{}, fmt.Errorf("%s: do: %v", word, err)
+			}
 			m.Acts = append(m.Acts, act)
 		case "seed":
 			seed, err := strconv.ParseUint(value, 10, 64)
-			Refuse(err != nil, "%s: seed: %q, want a whole number from 0 to %d", word, value, uint64(math.MaxUint64))
+			if err != nil {
+				return Moment{}, fmt.Errorf("%s: seed: %q, want a whole number from 0 to %d",
+					word, value, uint64(math.MaxUint64))
+			}
 			m.OwnSeed = &seed
 		default:
 			m.Set = append(m.Set, setting)
 		}
 	}
-	return m
+	return m, nil
 }
 
 // escaped matches a character as URLs have it. Another % is one.
@@ -391,45 +460,70 @@ type Request struct {
 	Trusting bool `text:"-"`
 }
 
-// Load finds and parses all scenarios, before anything runs. It ends the command if anything is wrong with them.
-// Commands that a link holds stay in its Moment.
-func (r *Request) Load(words ...string) []Input {
-	loaded := Got(r.moments(words))
+// Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands in a link stay in
+// the Moment.
+func (r *Request) Load(words ...string) ([]Input, error) {
+	loaded, err := r.moments(words)
+	if err != nil {
+		return nil, err
+	}
 	for i := range loaded {
 		in := &loaded[i]
-		Refuse(in.Sealed() && !r.Learner, "%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
+		if in.Sealed() && !r.Learner {
+			return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
+		}
 		in.Source = session.With(in.Word, r.Set)
 		if in.Moment.Seed = in.OwnSeed(); r.Seed != nil {
 			in.Moment.Seed = *r.Seed
 		}
 	}
-	return loaded
+	return loaded, nil
+}
+
+// LoadOne is Load for a single scenario.
+func (r *Request) LoadOne(word string) (Input, error) {
+	loaded, err := r.Load(word)
+	if err != nil {
+		return Input{}, err
+	}
+	return loaded[0], nil
 }
 
 // LoadPart is Load for commands that play scenarios up to the time that is named. Commands that a link holds become
 // steps.
-func (r *Request) LoadPart(words ...string) []Input {
-	loaded := r.Load(words...)
+func (r *Request) LoadPart(words ...string) ([]Input, error) {
+	loaded, err := r.Load(words...)
+	if err != nil {
+		return nil, err
+	}
 	for i := range loaded {
 		in := &loaded[i]
-		Refuse(in.Moment.Timed && in.Moment.At == 0, "%s: nothing has happened at 0:00; want a later time after the @",
-			in.Moment.Word)
+		if in.Moment.Timed && in.Moment.At == 0 {
+			return nil, fmt.Errorf("%s: nothing has happened at 0:00; want a later time after the @",
+				in.Moment.Word)
+		}
 		if len(in.Moment.Acts) > 0 {
-			in.Scenario = Got(session.Replayed(in.Scenario, in.Moment.Options))
+			in.Scenario, err = session.Replayed(in.Scenario, in.Moment.Options)
+			if err != nil {
+				return nil, err
+			}
 			in.Moment.Acts = nil
 		}
 	}
-	return loaded
+	return loaded, nil
 }
 
 // LoadWhole is LoadPart for commands that play the whole scenario, whatever time is named.
-func (r *Request) LoadWhole(s *Streams, words ...string) []Input {
-	loaded := r.LoadPart(words...)
+func (r *Request) LoadWhole(s *Streams, words ...string) ([]Input, error) {
+	loaded, err := r.LoadPart(words...)
+	if err != nil {
+		return nil, err
+	}
 	for i := range loaded {
 		if m := &loaded[i].Moment; m.Timed {
 			s.Note("%s: the time after the @ has no effect here", loaded[i].Word)
 			m.At = 0
 		}
 	}
-	return loaded
+	return loaded, nil
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -11,7 +10,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -27,6 +25,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
 )
 
 // Streams are where a command reads and writes: answers to Out, progress and notes to Err.
@@ -124,7 +123,23 @@ func (s *Streams) Style(color Choice) story.Style {
 // Note writes a line for people to standard error.
 func (s *Streams) Note(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
 
+// StandardInput is the name of standard input in messages.
 const StandardInput = "standard input"
+
+// ReadText reads a file that was named on the command line; "" and "-" mean standard input. It also returns the name
+// to use in messages.
+func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
+	if file == "" || file == "-" {
+		file = StandardInput
+		text, err = files.Text(s.In, source.MaxBytes)
+	} else {
+		text, err = files.Read(file, source.MaxBytes)
+	}
+	if err != nil {
+		return "", nil, fmt.Errorf("%s: %s", file, files.Reason(err))
+	}
+	return file, text, nil
+}
 
 // Progress shows a line that changes, on a terminal, from the first second on. stop ends it and wipes it away.
 func (s *Streams) Progress(line func() string) (stop func()) {
@@ -153,16 +168,9 @@ func (s *Streams) Progress(line func() string) (stop func()) {
 	}
 }
 
-// Answer ends a command whose answer is for a program, with a document for it. For a person, the command goes on.
-func (s *Streams) Answer(output Choice, document any) {
-	if output == "json" {
-		WriteJSON(s.Out, document)
-		Exit(ExitOK, "")
-	}
-}
-
-// WriteDocuments writes documents as JSON or YAML (one alone, several as an array) or as JSON lines.
-func WriteDocuments[T any](w io.Writer, format Choice, documents []T) {
+// WriteDocuments writes documents as "json", "yaml" or "jsonl". In JSON and YAML, a single document is written on its
+// own and several as an array.
+func WriteDocuments[T any](w io.Writer, format Choice, documents []T) error {
 	var all any = documents
 	if len(documents) == 1 {
 		all = documents[0]
@@ -170,20 +178,28 @@ func WriteDocuments[T any](w io.Writer, format Choice, documents []T) {
 	switch format {
 	case "jsonl":
 		for _, d := range documents {
-			Check(encoder(w).Encode(d))
+			if err := encoder(w).Encode(d); err != nil {
+				return err
+			}
 		}
+		return nil
 	case "yaml":
-		Got(w.Write(Got(yaml.Marshal(all))))
+		text, err := yaml.Marshal(all)
+		if err != nil {
+			return err
+		}
+		_, err = w.Write(text)
+		return err
 	default:
-		WriteJSON(w, all)
+		return WriteJSON(w, all)
 	}
 }
 
-// WriteJSON writes a document for programs.
-func WriteJSON(w io.Writer, v any) {
+// WriteJSON writes v as indented JSON.
+func WriteJSON(w io.Writer, v any) error {
 	e := encoder(w)
 	e.SetIndent("", "  ")
-	Check(e.Encode(v))
+	return e.Encode(v)
 }
 
 func encoder(w io.Writer) *json.Encoder {
@@ -192,34 +208,42 @@ func encoder(w io.Writer) *json.Encoder {
 	return e
 }
 
-// File is a file that a flag names, to be written beside the answer. "": none.
+// File is the value of a flag that names an additional output file. Path is empty if the flag is not given.
 type File struct{ Flag, Path string }
 
-// Check ends a command before anything runs if the file cannot be written, or would replace one that was read.
-func (f File) Check(read []Input) {
+// Check returns an error if the file cannot be written, or would overwrite one of the inputs. Call it before anything
+// runs.
+func (f File) Check(read []Input) error {
 	if f.Path == "" {
-		return
+		return nil
 	}
 	folder := filepath.Dir(f.Path)
 	info, err := os.Stat(folder)
-	Refuse(err != nil || !info.IsDir(), "--%s: %s: no such folder", f.Flag, folder)
+	if err != nil || !info.IsDir() {
+		return fmt.Errorf("--%s: %s: no such folder", f.Flag, folder)
+	}
 	info, err = os.Stat(f.Path)
-	Refuse(err == nil && info.IsDir(), "--%s: %s is a directory", f.Flag, f.Path)
+	if err == nil && info.IsDir() {
+		return fmt.Errorf("--%s: %s is a directory", f.Flag, f.Path)
+	}
 	for _, in := range read {
 		file := Replaces(f.Path, in.Files)
-		Refuse(file != "", "--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
+		if file != "" {
+			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
+		}
 	}
+	return nil
 }
 
-// Write writes the file, if one is wanted.
-func (f File) Write(text func(io.Writer)) {
+// Write replaces the file's content. It does nothing if the flag is not given.
+func (f File) Write(data []byte) error {
 	if f.Path == "" {
-		return
+		return nil
 	}
-	var out bytes.Buffer
-	text(&out)
-	err := files.Replace(f.Path, out.Bytes())
-	Refuse(err != nil, "--%s: %s: %s", f.Flag, f.Path, files.Reason(err))
+	if err := files.Replace(f.Path, data); err != nil {
+		return fmt.Errorf("--%s: %s: %s", f.Flag, f.Path, files.Reason(err))
+	}
+	return nil
 }
 
 // Work plays runs on all cores and within a budget of memory, and shows on a terminal how far it is.
@@ -258,7 +282,7 @@ func (w *Work) Each(n int, what string, do func(i int) error) error {
 	defer stop()
 	failed := make([]error, n)
 	SideBySide(n, func(i int) {
-		failed[i] = Safely(func() { Check(do(i)) })
+		failed[i] = Safely(func() error { return do(i) })
 		done.Add(1)
 	})
 	return errors.Join(failed...)
@@ -276,16 +300,6 @@ func SideBySide(n int, do func(i int)) {
 		})
 	}
 	workers.Wait()
-}
-
-// Safely turns a panic into an error.
-func Safely(do func()) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("%v\n%s", r, debug.Stack())
-		}
-	}()
-	return Checked(do)
 }
 
 // Play plays scenarios up to the time that was named, each with its seed. Its error says which of them ksim could not

@@ -49,9 +49,13 @@ type reader interface {
 	line(prompt string) (string, error)
 }
 
-// Talk has a person type on the terminal until they leave, or their drill is over.
-func (p *Prompt) Talk() {
-	terminal := newTerminal(p.Session)
+// Talk reads commands from the terminal until the user leaves or the drill is over. It fails if the terminal cannot be
+// set up.
+func (p *Prompt) Talk() error {
+	terminal, err := newTerminal(p.Session)
+	if err != nil {
+		return err
+	}
 	_, release := p.Keys.Take() // in a narrow terminal, Ctrl-C is a signal
 	defer func() {
 		SaveHistory(terminal.past)
@@ -59,13 +63,18 @@ func (p *Prompt) Talk() {
 		release()
 	}()
 	p.talk(terminal)
+	return nil
 }
 
 func (p *Prompt) talk(person reader) {
 	p.person = person
 	p.attach(p.answer)
 	for begun := ""; !p.Session.Over(); {
-		line, err := person.line(map[bool]string{true: p.prompt(), false: "> "}[begun == ""])
+		prompt := p.prompt()
+		if begun != "" {
+			prompt = "> "
+		}
+		line, err := person.line(prompt)
 		switch {
 		case errors.Is(err, liner.ErrPromptAborted):
 			begun = ""
@@ -190,12 +199,14 @@ func (p *Prompt) enter(line runner.Line) {
 //go:embed help.txt
 var firstHelp string
 
-// word is a command that the prompt has and steps of scenarios do not. No time passes while it runs. It ends with
-// cli.Refuse if something is wrong; without a message, its help is shown.
+// errUsage is returned by a word whose arguments are wrong. The prompt then shows its help.
+var errUsage = errors.New("wrong arguments")
+
+// word is a command of the prompt itself, which the steps of a scenario cannot use. It takes no virtual time.
 type word struct {
 	help     string // its usage, and what it does
 	personal bool   // for a script, there is no such command
-	run      func(p *Prompt, args []string) (says string)
+	run      func(p *Prompt, args []string) (output string, err error)
 }
 
 var words = map[string]word{
@@ -237,12 +248,12 @@ func (p *Prompt) answers(command string) bool {
 	case !known || own.personal && p.person == nil:
 		return false
 	default:
-		err = cli.Checked(func() { text = own.run(p, args) })
+		text, err = own.run(p, args)
 	}
 	fmt.Fprint(p.also(p.Out), text)
 	switch p.status = cli.ExitOK; {
 	case err == nil:
-	case err.Error() == "":
+	case errors.Is(err, errUsage):
 		p.Note("%s", own.help)
 		p.status = cli.ExitUsage
 	default:
@@ -252,33 +263,51 @@ func (p *Prompt) answers(command string) bool {
 	return true
 }
 
-func (p *Prompt) save(args []string) string {
-	cli.Refuse(len(args) != 1 || strings.HasPrefix(args[0], "-"), "")
-	cli.Refuse(p.person == nil, "works only for a person at the prompt: what is played from a file writes no files here "+
-		"(see ksim shell --save)")
-	return "saved; to replay it: " + cli.Got(p.Session.SaveAs(args[0])) + "\n"
+func (p *Prompt) save(args []string) (string, error) {
+	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
+		return "", errUsage
+	}
+	if p.person == nil {
+		return "", errors.New("works only for a person at the prompt: what is played from a file writes no files here " +
+			"(see ksim shell --save)")
+	}
+	replay, err := p.Session.SaveAs(args[0])
+	if err != nil {
+		return "", err
+	}
+	return "saved; to replay it: " + replay + "\n", nil
 }
 
 // why explains what has happened to an object up to now.
-func (p *Prompt) why(args []string) string {
+func (p *Prompt) why(args []string) (string, error) {
 	flags := pflag.NewFlagSet("why", pflag.ContinueOnError)
 	flags.Usage = func() {}
 	at, verbose := flags.Duration("at", p.Session.Now(), ""), flags.BoolP("verbose", "v", false, "")
-	cli.Refuse(flags.Parse(args) != nil || flags.NArg() != 1, "")
-	return cli.Got(p.Session.Why(flags.Arg(0), min(max(*at, 0), p.Session.Now()), *verbose, p.Style("auto")))
+	if flags.Parse(args) != nil || flags.NArg() != 1 {
+		return "", errUsage
+	}
+	return p.Session.Why(flags.Arg(0), min(max(*at, 0), p.Session.Now()), *verbose, p.Style("auto"))
 }
 
-func (p *Prompt) undo(args []string) string {
-	cli.Refuse(len(args) > 0, "")
+func (p *Prompt) undo(args []string) (string, error) {
+	if len(args) > 0 {
+		return "", errUsage
+	}
 	command := p.Session.Undo()
-	cli.Refuse(command == "", "there is no command to take back")
-	return "undone: " + story.FirstLine(command) + "\n"
+	if command == "" {
+		return "", errors.New("there is no command to take back")
+	}
+	return "undone: " + story.FirstLine(command) + "\n", nil
 }
 
-func (p *Prompt) redo(args []string) string {
-	cli.Refuse(len(args) > 0, "")
-	cli.Refuse(!p.Session.Redo(), "nothing was undone since the last command")
-	return ""
+func (p *Prompt) redo(args []string) (string, error) {
+	if len(args) > 0 {
+		return "", errUsage
+	}
+	if !p.Session.Redo() {
+		return "", errors.New("nothing was undone since the last command")
+	}
+	return "", nil
 }
 
 const (

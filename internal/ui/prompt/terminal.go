@@ -10,7 +10,6 @@ import (
 
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
-	"ksim/internal/ui/cli"
 )
 
 // terminal is a reader with line editing, completion with tab, and a history that ctrl-r searches.
@@ -20,10 +19,17 @@ type terminal struct {
 	usual, editor liner.ModeApplier // of the terminal: while commands run, and while a line is typed
 }
 
-func newTerminal(s *session.Session) *terminal {
-	t := &terminal{past: History(), usual: cli.Got(liner.TerminalMode())}
+func newTerminal(s *session.Session) (*terminal, error) {
+	usual, err := liner.TerminalMode()
+	if err != nil {
+		return nil, err
+	}
+	t := &terminal{past: History(), usual: usual}
 	t.State = liner.NewLiner() // which changes the mode
-	t.editor = cli.Got(liner.TerminalMode())
+	t.editor, err = liner.TerminalMode()
+	if err != nil {
+		return nil, err
+	}
 	t.SetCtrlCAborts(true)
 	t.SetMultiLineMode(true)
 	t.SetBeep(false)
@@ -45,7 +51,7 @@ func newTerminal(s *session.Session) *terminal {
 	for _, line := range t.past {
 		t.AppendHistory(line)
 	}
-	return t
+	return t, nil
 }
 
 // line implements reader. Lines that a command reads have no prompt, and are no history.

@@ -14,7 +14,6 @@ import (
 	"github.com/yuin/goldmark/parser"
 
 	"ksim/docs"
-	"ksim/internal/ui/cli"
 )
 
 // document is one of the project's documents, as a page. Those of the guide are the chapters of the course.
@@ -27,27 +26,45 @@ type document struct {
 }
 
 // documentsOf returns the documents that belong on a site with the whole library, the chapters of the guide first.
-func documentsOf() (all []*document) {
-	add := func(file, folder string) *document {
-		_, text, _ := strings.Cut("\n"+string(cli.Got(docs.Files.ReadFile(file))), "\n# ")
-		d := &document{file: file, Path: folder + strings.TrimSuffix(path.Base(file), ".md")}
-		d.Title, d.markdown, _ = strings.Cut(text, "\n")
-		all = append(all, d)
-		return d
+func documentsOf() ([]*document, error) {
+	var all []*document
+	chapters, err := fs.Glob(docs.Files, "guide/[0-9]*.md")
+	if err != nil {
+		return nil, err
 	}
-	for _, file := range cli.Got(fs.Glob(docs.Files, "guide/[0-9]*.md")) {
-		d := add(file, "guide/")
+	for _, file := range chapters {
+		d, err := readDocument(file, "guide/")
+		if err != nil {
+			return nil, err
+		}
 		d.first = sandbox
 		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
 			part := parts.FindStringSubmatch(shell[0])
 			d.first = opens(part[3], part[4])
 		}
+		all = append(all, d)
 	}
 	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md",
 		"decisions.md", "experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
-		add(file, "docs/")
+		d, err := readDocument(file, "docs/")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, d)
 	}
-	return all
+	return all, nil
+}
+
+// readDocument reads a file of docs. Its page will be in the given folder of the site.
+func readDocument(file, folder string) (*document, error) {
+	data, err := docs.Files.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	_, text, _ := strings.Cut("\n"+string(data), "\n# ")
+	d := &document{file: file, Path: folder + strings.TrimSuffix(path.Base(file), ".md")}
+	d.Title, d.markdown, _ = strings.Cut(text, "\n")
+	return d, nil
 }
 
 var (
@@ -61,7 +78,10 @@ var (
 const ksim = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
 
 // render turns a document into HTML. Links lead to other pages of the site, and so do commands that one of them runs.
-func (w *writer) render(d *document) template.HTML {
+func (w *writer) render(d *document) (template.HTML, error) {
+	if err := w.copyImages(d); err != nil {
+		return "", err
+	}
 	text := link.ReplaceAllStringFunc(comment.ReplaceAllString(d.markdown, ""), func(text string) string {
 		part := link.FindStringSubmatch(text)
 		to := w.pageOf(path.Join(path.Dir(d.file), part[2]))
@@ -85,8 +105,26 @@ func (w *writer) render(d *document) template.HTML {
 	var out bytes.Buffer
 	reader := goldmark.New(goldmark.WithExtensions(extension.Table),
 		goldmark.WithParserOptions(parser.WithAutoHeadingID()))
-	cli.Check(reader.Convert([]byte(text), &out))
-	return template.HTML(fitting.Replace(out.String()))
+	if err := reader.Convert([]byte(text), &out); err != nil {
+		return "", err
+	}
+	return template.HTML(fitting.Replace(out.String())), nil
+}
+
+// copyImages adds the images that a document links to to the site.
+func (w *writer) copyImages(d *document) error {
+	for _, part := range link.FindAllStringSubmatch(comment.ReplaceAllString(d.markdown, ""), -1) {
+		file := path.Join(path.Dir(d.file), part[2])
+		if path.Ext(file) != ".svg" {
+			continue
+		}
+		image, err := docs.Files.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		w.files["docs/"+file] = image
+	}
+	return nil
 }
 
 // fitting lets what is wide scroll on a phone, and tells screen readers of no empty headings.
@@ -99,7 +137,6 @@ func (w *writer) pageOf(file string) string {
 		return "course/index.html"
 	}
 	if path.Ext(file) == ".svg" {
-		w.files["docs/"+file] = cli.Got(docs.Files.ReadFile(file))
 		return "docs/" + file
 	}
 	for _, d := range w.documents {

@@ -40,10 +40,14 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 			return nil, err
 		}
 	}
+	worker, err := assets.ReadFile("worker.js")
+	if err != nil {
+		return nil, err
+	}
 	e := &engine{MB: (len(packed) + 500_000) / 1_000_000}
 	e.Path = fmt.Sprintf("engine/%x/", sha256.Sum256(packed))[:len("engine/")+8] + "/"
 	e.files = map[string][]byte{e.Path + program: packed, e.Path + glue: starter,
-		e.Path + "worker.js": cli.Got(assets.ReadFile("worker.js"))}
+		e.Path + "worker.js": worker}
 	return e, nil
 }
 
@@ -97,9 +101,15 @@ func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
 		return nil, nil, err
 	}
 	wasm, err := os.ReadFile(file)
+	if err != nil {
+		return nil, nil, err
+	}
 	var out bytes.Buffer
-	w := cli.Got(gzip.NewWriterLevel(&out, level))
-	cli.Got(w.Write(wasm)) // memory takes it
+	w, err := gzip.NewWriterLevel(&out, level)
+	if err != nil {
+		return nil, nil, err
+	}
+	_, err = w.Write(wasm)
 	err = errors.Join(err, w.Close())
 	return out.Bytes(), starter, err
 }

@@ -188,7 +188,11 @@ var whole = sync.OnceValues(func() (map[string][]byte, error) {
 	}
 	work := cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard})
 	o := &Site{built: e}
-	return o.build(work, o.scenariosIn([]string{"node-failure", exam}, "")), nil
+	names, err := o.scenariosIn([]string{"node-failure", exam}, "")
+	if err != nil {
+		return nil, err
+	}
+	return o.build(work, names)
 })
 
 // exam has node-repair, and another drill.
@@ -203,7 +207,9 @@ func TestEveryPage(t *testing.T) {
 	}
 	e, err := built()
 	require.NoError(t, err)
-	pages := (&Site{built: e}).build(cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard}), scenario.Builtins())
+	work := cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard})
+	pages, err := (&Site{built: e}).build(work, scenario.Builtins())
+	require.NoError(t, err)
 	ofExam, err := whole()
 	require.NoError(t, err)
 	pages["exam/index.html"] = ofExam["exam/index.html"]
@@ -310,7 +316,9 @@ func TestAnExamInATab(t *testing.T) {
 	assert.Contains(t, seen[0], "7 points ✓ done")
 	typed, err := drill.Read("ann.yaml", []byte(seen[1]))
 	require.NoError(t, err)
-	result, err := cli.ExamOf(exam, false).Grade(typed, drill.Options{})
+	loaded, err := cli.ExamOf(exam, false)
+	require.NoError(t, err)
+	result, err := loaded.Grade(typed, drill.Options{})
 	require.NoError(t, err)
 	assert.Equal(t, drill.SeedOf("ann", "week-7"), result.Seed)
 	assert.Equal(t, "not begun", result.Grade[0].Saw)

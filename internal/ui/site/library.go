@@ -2,6 +2,7 @@ package site
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,30 +40,39 @@ type entry struct {
 	Files     map[string]string // that the engine needs to play it, by name; none: it is built in
 }
 
-// libraryOf returns the scenarios by theme. Those of one's own have none, and stay in their order.
-func libraryOf(loaded []cli.Input, runs []*story.Run) []*theme {
+// libraryOf groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
+func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 	known := map[string]int{} // built-in scenarios, by name: their places
 	all, err := scenario.Summaries()
-	cli.Must(err)
+	if err != nil {
+		return nil, cli.InternalError(err)
+	}
 	for i, s := range all {
 		known[s.Name] = i
 	}
 	place := func(e *entry) int { return known[e.Name] }
 	var entries []*entry
 	for i, in := range loaded {
-		cli.Refuse(slices.ContainsFunc(entries, func(e *entry) bool { return e.Name == in.Name }),
-			"two scenarios are called %s; a page has the name of its scenario", in.Name)
+		if slices.ContainsFunc(entries, func(e *entry) bool { return e.Name == in.Name }) {
+			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
+		}
 		questions, unfit := session.QuestionsOf(in.Scenario, runs[i])
-		cli.Refuse(len(unfit) > 0, "%s: %v", in.Word, errors.Join(unfit...))
+		if len(unfit) > 0 {
+			return nil, fmt.Errorf("%s: %v", in.Word, errors.Join(unfit...))
+		}
 		if file := in.File(); file != "" { // readers have it in another folder
 			runs[i].Source = strings.TrimPrefix(in.Source, file[:len(file)-len(filepath.Base(file))])
 		}
+		texts, err := filesOf(&in)
+		if err != nil {
+			return nil, err
+		}
 		entries = append(entries, &entry{Run: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
-			Sealed: in.Sealed(), Params: in.Params, Files: filesOf(&in), word: in.Word})
+			Sealed: in.Sealed(), Params: in.Params, Files: texts, word: in.Word})
 	}
 	var themes []*theme
 	if slices.ContainsFunc(loaded, func(in cli.Input) bool { return in.File() != "" }) {
-		return []*theme{{Scenarios: entries}}
+		return []*theme{{Scenarios: entries}}, nil
 	}
 	slices.SortStableFunc(entries, func(a, b *entry) int { return place(a) - place(b) })
 	for _, e := range entries {
@@ -73,17 +83,24 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) []*theme {
 		last := themes[len(themes)-1]
 		last.Scenarios = append(last.Scenarios, e)
 	}
-	return themes
+	return themes, nil
 }
 
 // filesOf returns the texts of the files that a scenario was read from.
-func filesOf(in *cli.Input) map[string]string {
+func filesOf(in *cli.Input) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, file := range in.Files {
-		name := cli.Got(filepath.Rel(filepath.Dir(in.File()), file))
-		texts[filepath.ToSlash(name)] = string(cli.Got(files.Read(file, files.Most)))
+		name, err := filepath.Rel(filepath.Dir(in.File()), file)
+		if err != nil {
+			return nil, err
+		}
+		text, err := files.Read(file, files.Most)
+		if err != nil {
+			return nil, err
+		}
+		texts[filepath.ToSlash(name)] = string(text)
 	}
-	return texts
+	return texts, nil
 }
 
 // sandbox is the scenario of a cockpit that belongs to no scenario's page.
@@ -92,20 +109,26 @@ const sandbox = "playground"
 // poster is what the cockpit shows first, line by line; nil: the site has no cockpit.
 type poster [][]cockpit.Piece
 
-// postersOf draws one for each word, which names a scenario or a moment.
-func postersOf(work *cli.Work, words []string) map[string]poster {
+// postersOf draws a poster for each word, which names a scenario or a moment.
+func postersOf(work *cli.Work, words []string) (map[string]poster, error) {
 	drawn := make([]poster, len(words))
-	cli.Must(work.Each(len(words), "pictures of the cockpit", func(i int) error {
-		s := (&cli.Driver{}).Play(words[i])
+	err := work.Each(len(words), "pictures of the cockpit", func(i int) error {
+		s, err := (&cli.Driver{}).Play(words[i])
+		if err != nil {
+			return err
+		}
 		defer s.Close()
 		drawn[i] = cockpit.New(s, cockpit.ReaderOf(s, false)).Pieces(120, 24)
 		return nil
-	}))
+	})
+	if err != nil {
+		return nil, cli.InternalError(err)
+	}
 	posters := map[string]poster{}
 	for i, word := range words {
 		posters[word] = drawn[i]
 	}
-	return posters
+	return posters, nil
 }
 
 // only returns the themes with those of their scenarios that fit; nil: there are none.

@@ -15,9 +15,11 @@ import (
 )
 
 // serve shows the site on this machine, and opens a browser, until the program is interrupted.
-func serve(s *cli.Streams, pages map[string][]byte) {
+func serve(s *cli.Streams, pages map[string][]byte) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	cli.Refuse(err != nil, "--open: %v", err)
+	if err != nil {
+		return fmt.Errorf("--open: %v", err)
+	}
 	address := "http://" + listener.Addr().String() + "/"
 	fmt.Fprintf(s.Out, "The site is at %s until you press Ctrl-C.\n", address)
 	open := map[string][]string{"darwin": {"open"}, "windows": {"rundll32", "url.dll,FileProtocolHandler"}}[runtime.GOOS]
@@ -28,7 +30,7 @@ func serve(s *cli.Streams, pages map[string][]byte) {
 		s.Note("no browser was found here; open the address in yours")
 	}
 	server := &http.Server{Handler: localOnly(handler(pages)), ReadHeaderTimeout: time.Minute}
-	cli.Must(server.Serve(listener))
+	return cli.InternalError(server.Serve(listener))
 }
 
 // localOnly refuses requests for other hosts than this machine. Otherwise a foreign web page could read the site by

@@ -3,7 +3,6 @@ package studies
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -19,7 +18,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Check is what `ksim check` is asked.
+// Check holds the options of `ksim check`.
 type Check struct {
 	cli.Request
 	Seeds  int
@@ -41,16 +40,24 @@ type checked struct {
 	Warnings []source.Problem `json:"warnings"`
 }
 
-// Do tests by playing whether scenarios teach what they say, and reports where they do not.
-func (o *Check) Do(s *cli.Streams, words []string) {
-	words = cli.Unfold(words)
+// Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
+func (o *Check) Do(s *cli.Streams, words []string) error {
+	words, err := cli.Unfold(words)
+	if err != nil {
+		return err
+	}
 	for _, word := range words {
-		cli.Refuse(cli.HasObjects(word), "%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",
-			word)
+		if cli.HasObjects(word) {
+			return fmt.Errorf("%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",
+				word)
+		}
 	}
 	work := cli.NewWork(s)
 	o.AsWritten = true
-	loaded := o.LoadWhole(s, words...)
+	loaded, err := o.LoadWhole(s, words...)
+	if err != nil {
+		return err
+	}
 	cases := make([]proof.Case, len(loaded))
 	for i := range loaded {
 		in := &loaded[i]
@@ -58,17 +65,26 @@ func (o *Check) Do(s *cli.Streams, words []string) {
 		cli.Warn(s.Err, in.Warnings)
 		cases[i] = proof.Case{Scenario: in.Scenario, Whole: make([]*proof.Played, o.Seeds)}
 	}
-	cli.Must(examine(work, cases))
+	if err := examine(work, cases); err != nil {
+		return cli.InternalError(err)
+	}
 	var all []*checked
 	for i := range cases {
 		all = append(all, report(&cases[i], &loaded[i]))
 	}
 	if o.Output == "json" {
-		cli.WriteDocuments(s.Out, "json", all)
+		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
+			return err
+		}
 	} else {
-		tell(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all)
+		if err := writeReport(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all); err != nil {
+			return err
+		}
 	}
-	cli.Verdict(!slices.ContainsFunc(all, func(c *checked) bool { return c.Verdict != runner.Pass }))
+	if slices.ContainsFunc(all, func(c *checked) bool { return c.Verdict != runner.Pass }) {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 // examine plays all scenarios, with all their seeds, side by side.
@@ -104,40 +120,50 @@ func report(c *proof.Case, in *cli.Input) *checked {
 	return r
 }
 
-// Shrink is what `ksim shrink` is asked.
+// Shrink holds the options of `ksim shrink`.
 type Shrink struct {
 	cli.Request
 	Output cli.File // of the result; none: standard output
 }
 
 // Do looks for the smallest scenario that still fails in the same way, and writes it.
-func (o *Shrink) Do(s *cli.Streams, words []string) {
+func (o *Shrink) Do(s *cli.Streams, words []string) error {
 	work := cli.NewWork(s)
 	o.AsWritten = true
-	loaded := o.LoadWhole(s, words...)
+	loaded, err := o.LoadWhole(s, words...)
+	if err != nil {
+		return err
+	}
 	in := loaded[0]
-	o.Output.Check(loaded)
+	if err := o.Output.Check(loaded); err != nil {
+		return err
+	}
 	var tried atomic.Int64
 	stop := s.Progress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
 	var small *shrink.Smaller
 	seed := in.Moment.Seed
-	err := cli.Safely(func() {
-		small = cli.Got(shrink.File(in.Scenario, seed, func(n int) {
+	err = cli.Safely(func() (err error) {
+		small, err = shrink.File(in.Scenario, seed, func(n int) {
 			tried.Store(int64(n))
 			work.Look(0)
-		}))
+		})
+		return err
 	})
 	stop()
-	cli.Refuse(errors.Is(err, shrink.ErrPasses), "%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
-		"%s --runs 50 looks for a seed)", in.Word, seed, printable.Quoted(in.Word))
-	cli.Must(err)
+	if errors.Is(err, shrink.ErrPasses) {
+		return fmt.Errorf("%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
+			"%s --runs 50 looks for a seed)", in.Word, seed, printable.Quoted(in.Word))
+	}
+	if err != nil {
+		return cli.InternalError(err)
+	}
 	before, after := small.Before, small.After
 	s.Note("%q still fails: %s", small.Fails, small.Detail)
 	s.Note("left: %d of %s, %d of %s, %s of %s", after.Steps, story.Count(before.Steps, "step"), after.Machines,
 		story.Count(before.Machines, "machine"), scenario.Clock(after.Length), scenario.Clock(before.Length))
-	write := func(w io.Writer) { cli.Got(w.Write(small.Text)) }
-	if o.Output.Path == "" {
-		write(cli.Exact(s.Out, s.OutTerm))
+	if o.Output.Path != "" {
+		return o.Output.Write(small.Text)
 	}
-	o.Output.Write(write)
+	_, err = cli.Exact(s.Out, s.OutTerm).Write(small.Text)
+	return err
 }

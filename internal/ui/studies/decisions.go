@@ -59,18 +59,40 @@ const decisionBudget = 10 * time.Second
 
 // Decisions returns the decisions. It plays only the runs that a recording lacks, and also returns a new recording
 // with exactly the runs that were needed.
-func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte) {
+func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
 	known, used := newResults(), map[string]json.RawMessage{}
 	if recording != nil {
-		known.read("recorded.jsonl.gz", cli.Got(io.ReadAll(cli.Got(gzip.NewReader(bytes.NewReader(recording))))))
+		reader, err := gzip.NewReader(bytes.NewReader(recording))
+		if err != nil {
+			return nil, nil, err
+		}
+		text, err := io.ReadAll(reader)
+		if err != nil {
+			return nil, nil, err
+		}
+		if _, err := known.read("recorded.jsonl.gz", text); err != nil {
+			return nil, nil, err
+		}
 	}
 	for _, a := range asked {
 		o := &Topologies{Failures: a.failures, Budget: decisionBudget, Set: strings.Fields(a.set), Question: a.question}
-		o.saw = func(run string, seen *outage.Observation) {
-			used[run] = cli.Got(json.Marshal(seen))
-			known.runs[run] = used[run]
+		o.saw = func(run string, seen *outage.Observation) error {
+			result, err := json.Marshal(seen)
+			if err != nil {
+				return err
+			}
+			used[run] = result
+			known.runs[run] = result
+			return nil
 		}
-		d := o.compare(s, strings.Fields(a.topologies), func([]string) { o.known = known })
+		begin := func([]string) error {
+			o.known = known
+			return nil
+		}
+		d, err := o.compare(s, strings.Fields(a.topologies), begin)
+		if err != nil {
+			return nil, nil, err
+		}
 		all = append(all, Decision{a.name, d})
 	}
 	lines := []any{header{Ksim: "recorded", Command: []string{"topology", "compare"}}}
@@ -79,7 +101,11 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte)
 	}
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
-	cli.WriteDocuments(writer, "jsonl", lines)
-	cli.Check(writer.Close())
-	return all, packed.Bytes()
+	if err := cli.WriteDocuments(writer, "jsonl", lines); err != nil {
+		return nil, nil, err
+	}
+	if err := writer.Close(); err != nil {
+		return nil, nil, err
+	}
+	return all, packed.Bytes(), nil
 }

@@ -17,17 +17,23 @@ import (
 )
 
 // experiment writes a scenario for a real cluster, with the timeline that its runs predict.
-func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
+func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) error {
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
-		cli.Refuse(given(flag), "--experiment writes its own document; it does not go with --%s", flag)
+		if given(flag) {
+			return fmt.Errorf("--experiment writes its own document; it does not go with --%s", flag)
+		}
 	}
-	cli.Refuse(len(loaded) > 1, "--experiment: want one scenario, but got %d", len(loaded))
+	if len(loaded) > 1 {
+		return fmt.Errorf("--experiment: want one scenario, but got %d", len(loaded))
+	}
 	in := loaded[0]
 	cli.Warn(s.Err, in.Warnings)
 	runs := make([]*experiment.Recording, experiment.Seeds)
 	if given("runs") {
-		cli.Refuse(o.Runs < 2, "--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
+		if o.Runs < 2 {
+			return fmt.Errorf("--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
+		}
 		runs = make([]*experiment.Recording, o.Runs)
 	}
 	record := func(i int) (err error) {
@@ -35,24 +41,39 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) {
 			Until: *cmp.Or(o.Until, &in.Moment.At), Progress: work.Look})
 		return err
 	}
-	write := func(runs []*experiment.Recording) string {
+	write := func(runs []*experiment.Recording) (string, error) {
 		timeline, err := experiment.Predict(in.Source, runs)
-		cli.Refuse(err != nil, "%s cannot be an experiment: %v", in.Word, err)
+		if err != nil {
+			return "", fmt.Errorf("%s cannot be an experiment: %v", in.Word, err)
+		}
 		document, err := experiment.Write(runs, timeline)
-		cli.Refuse(err != nil, "%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
-		return document
+		if err != nil {
+			return "", fmt.Errorf("%s cannot be written for --experiment %s:\n%v", in.Word, o.Experiment, err)
+		}
+		return document, nil
 	}
 	err := record(0)
 	if errors.As(err, new(*runner.StuckError)) || errors.As(err, new(*runner.RefusedError)) {
-		cli.Exit(cli.ExitFailed, "%s: %v", in.Word, err)
+		return cli.StatusErrorf(cli.ExitFailed, "%s: %v", in.Word, err)
 	}
-	cli.Must(err)
-	write(runs[:1]) // what cannot be translated is refused before the other runs
-	cli.Must(work.Each(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }))
-	cli.Got(io.WriteString(cli.Exact(s.Out, s.OutTerm), write(runs)))
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	if _, err := write(runs[:1]); err != nil { // what cannot be translated is refused before the other runs
+		return err
+	}
+	if err := work.Each(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }); err != nil {
+		return cli.InternalError(err)
+	}
+	document, err := write(runs)
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(cli.Exact(s.Out, s.OutTerm), document)
+	return err
 }
 
-// Verify is what `ksim verify` is asked.
+// Verify holds the options of `ksim verify`.
 type Verify struct {
 	Filename, Machine []string
 	Start             string
@@ -61,39 +82,69 @@ type Verify struct {
 }
 
 // Do compares what was observed with the timeline.
-func (o *Verify) Do(s *cli.Streams, words []string) {
-	read := func(file string) []byte {
+func (o *Verify) Do(s *cli.Streams, words []string) error {
+	read := func(file string) ([]byte, error) {
 		if file == "-" {
-			return cli.Got(files.Text(s.In, files.Most))
+			return files.Text(s.In, files.Most)
 		}
 		data, err := files.Read(file, files.Most)
-		cli.Refuse(err != nil, "%s: %s", file, files.Reason(err))
-		return data
+		if err != nil {
+			return nil, fmt.Errorf("%s: %s", file, files.Reason(err))
+		}
+		return data, nil
 	}
 	inputs := slices.Concat(o.Filename, words[1:])
-	cli.Refuse(len(inputs) == 0, "ksim verify: want what was observed, as in -f events.json probes.log")
+	if len(inputs) == 0 {
+		return errors.New("ksim verify: want what was observed, as in -f events.json probes.log")
+	}
 	hints := experiment.Hints{Until: o.Until, Machines: map[string]string{}}
 	for _, pair := range o.Machine {
 		name, real, _ := strings.Cut(pair, "=")
-		cli.Refuse(name == "" || real == "", "--machine: %q, want NAME=NODE, as worker-1=node-a", pair)
+		if name == "" || real == "" {
+			return fmt.Errorf("--machine: %q, want NAME=NODE, as worker-1=node-a", pair)
+		}
 		hints.Machines[real] = name
 	}
 	if o.Start != "" {
 		var err error
 		hints.Start, err = experiment.ReadTime(o.Start)
-		cli.Refuse(err != nil, "--start: %v", err)
+		if err != nil {
+			return fmt.Errorf("--start: %v", err)
+		}
 	}
-	timeline, seen := cli.Got(experiment.ReadTimeline(words[0], read(words[0]))), experiment.NewObservation()
+	expected, err := read(words[0])
+	if err != nil {
+		return err
+	}
+	timeline, err := experiment.ReadTimeline(words[0], expected)
+	if err != nil {
+		return err
+	}
+	seen := experiment.NewObservation()
 	for _, file := range inputs {
-		cli.Check(seen.Read(file, read(file)))
+		data, err := read(file)
+		if err != nil {
+			return err
+		}
+		if err := seen.Read(file, data); err != nil {
+			return err
+		}
 	}
-	report := cli.Got(experiment.Verify(timeline, seen, hints))
+	report, err := experiment.Verify(timeline, seen, hints)
+	if err != nil {
+		return err
+	}
 	if o.Output == "json" {
-		cli.WriteJSON(s.Out, report)
+		if err := cli.WriteJSON(s.Out, report); err != nil {
+			return err
+		}
 	} else {
 		tellVerdicts(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, timeline, report)
 	}
-	cli.Verdict(report.Verdict == runner.Pass)
+	if report.Verdict != runner.Pass {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report) {

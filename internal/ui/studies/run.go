@@ -10,10 +10,10 @@
 package studies
 
 import (
+	"bytes"
 	"embed"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -31,13 +31,16 @@ import (
 //go:embed *.txt
 var texts embed.FS // never written to
 
-// tell writes a report from its template.
-func tell(page layout.Page, name string, data any) {
-	text := cli.Got(texts.ReadFile(name + ".txt"))
-	cli.Check(page.Fill(string(text), words, data))
+// writeReport writes a report from the template with that name.
+func writeReport(page layout.Page, name string, data any) error {
+	text, err := texts.ReadFile(name + ".txt")
+	if err != nil {
+		return err
+	}
+	return page.Fill(string(text), words, data)
 }
 
-// Run is what `ksim run` is asked.
+// Run holds the options of `ksim run`.
 type Run struct {
 	cli.Request
 	Runs          int
@@ -58,19 +61,28 @@ func shown(groups [][]*story.Run) (runs []*story.Run) {
 }
 
 // Do runs the scenarios, and reports what happened.
-func (o *Run) Do(s *cli.Streams, words []string) {
-	cli.Refuse(ptr.Deref(o.Until, 1) == 0, "--until: 0, want a time from 1ms on")
+func (o *Run) Do(s *cli.Streams, words []string) error {
+	if ptr.Deref(o.Until, 1) == 0 {
+		return errors.New("--until: 0, want a time from 1ms on")
+	}
 	work := cli.NewWork(s)
 	o.Trusting = true
-	loaded := o.LoadPart(words...)
-	if o.Experiment != "" {
-		o.experiment(s, work, loaded)
-		return
+	loaded, err := o.LoadPart(words...)
+	if err != nil {
+		return err
 	}
-	o.HTML.Check(loaded)
-	o.JUnit.Check(loaded)
-	cli.Refuse(o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path),
-		"--html and --junit: both write %s", o.HTML.Path)
+	if o.Experiment != "" {
+		return o.experiment(s, work, loaded)
+	}
+	if err := o.HTML.Check(loaded); err != nil {
+		return err
+	}
+	if err := o.JUnit.Check(loaded); err != nil {
+		return err
+	}
+	if o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path) {
+		return fmt.Errorf("--html and --junit: both write %s", o.HTML.Path)
+	}
 	var all []cli.Input
 	for i := range loaded {
 		loaded[i].Moment.At = ptr.Deref(o.Until, loaded[i].Moment.At)
@@ -92,23 +104,31 @@ func (o *Run) Do(s *cli.Streams, words []string) {
 		if len(group) == 0 {
 			continue
 		}
-		cli.Check(in.CheckBegan(group...))
+		if err := in.CheckBegan(group...); err != nil {
+			return err
+		}
 		if len(group) == o.Runs {
 			failed = errors.Join(failed, compareWithUnchanged(work, in, group))
 		}
 		groups = append(groups, group)
 	}
 	if groups == nil {
-		cli.Must(failed)
+		return cli.InternalError(failed)
 	}
-	unsaved := cli.Checked(func() {
-		o.HTML.Write(func(w io.Writer) { cli.Must(pages.HTML(w, shown(groups))) })
-		o.JUnit.Write(func(w io.Writer) { cli.Must(story.JUnit(w, slices.Concat(groups...))) })
-	})
-	o.write(s, groups, wall)
-	cli.Check(unsaved)
-	cli.Must(failed)
-	cli.Verdict(!slices.ContainsFunc(shown(groups), func(r *story.Run) bool { return !r.Passed }))
+	unsaved := o.writeFiles(groups) // The report is printed even if a file cannot be written.
+	if err := o.write(s, groups, wall); err != nil {
+		return err
+	}
+	if unsaved != nil {
+		return unsaved
+	}
+	if failed != nil {
+		return cli.InternalError(failed)
+	}
+	if slices.ContainsFunc(shown(groups), func(r *story.Run) bool { return !r.Passed }) {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 // compareWithUnchanged gives the runs of a scenario with changed settings their comparison with the unchanged
@@ -135,22 +155,42 @@ func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error
 	return err
 }
 
-func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) {
+// writeFiles writes the files of --html and --junit.
+func (o *Run) writeFiles(groups [][]*story.Run) error {
+	if o.HTML.Path != "" {
+		var page bytes.Buffer
+		if err := pages.HTML(&page, shown(groups)); err != nil {
+			return cli.InternalError(err)
+		}
+		if err := o.HTML.Write(page.Bytes()); err != nil {
+			return err
+		}
+	}
+	if o.JUnit.Path == "" {
+		return nil
+	}
+	var report bytes.Buffer
+	if err := story.JUnit(&report, slices.Concat(groups...)); err != nil {
+		return cli.InternalError(err)
+	}
+	return o.JUnit.Write(report.Bytes())
+}
+
+// write prints the report. Each group has the runs of one scenario.
+func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) error {
 	if o.Output == "film" {
 		var films []*pages.Film
 		for _, run := range shown(groups) {
 			films = append(films, pages.FilmOf(run).Tell(run))
 		}
-		cli.WriteDocuments(s.Out, "json", films)
-		return
+		return cli.WriteDocuments(s.Out, "json", films)
 	}
 	if o.Output != "text" {
 		out := s.Out
 		if o.Output == "yaml" { // which would not read \u202e as JSON does
 			out = cli.Exact(out, s.OutTerm)
 		}
-		cli.WriteDocuments(out, o.Output, o.documents(groups))
-		return
+		return cli.WriteDocuments(out, o.Output, o.documents(groups))
 	}
 	style := s.Style(o.Color)
 	style.Full = o.Verbose
@@ -171,6 +211,7 @@ func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) {
 		}
 		story.Text(s.Out, g[0], style)
 	}
+	return nil
 }
 
 // spread is the document of several runs of one scenario.

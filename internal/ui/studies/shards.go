@@ -50,6 +50,9 @@ type Shards struct {
 // maxShards is how many shards there may be. chosen: more than any command has runs for.
 const maxShards = 10000
 
+// errOutputComplete ends a command successfully before its report, because its output is a shard's results or a Job.
+var errOutputComplete = cli.ExitStatus(cli.ExitOK)
+
 // studied returns what was typed, without the flags of Shards.
 func studied(c *cobra.Command) []string {
 	flags := slices.DeleteFunc(cli.Given(c), func(flag string) bool {
@@ -59,46 +62,62 @@ func studied(c *cobra.Command) []string {
 	return slices.Concat(strings.Fields(c.CommandPath())[1:], flags, c.Flags().Args())
 }
 
-// begin prepares to play, or prints a Job that does it all. files are those that the command reads.
-func (o *Shards) begin(s *cli.Streams, files []string) {
-	cli.Refuse(o.Results != "" && o.Shard == "", "--results: want --shard, too")
-	cli.Refuse(o.Image != "" && o.KubernetesJob == 0, "--image: want --kubernetes-job, too")
-	cli.Refuse(o.KubernetesJob > maxShards, "--kubernetes-job: %d, want at most %d pods", o.KubernetesJob, maxShards)
-	if o.KubernetesJob > 0 {
-		o.writeJob(s, files)
-		cli.Exit(cli.ExitOK, "")
+// begin prepares the runs. files are the files that the command reads. With --kubernetes-job, it prints the Job instead
+// and returns errOutputComplete.
+func (o *Shards) begin(s *cli.Streams, files []string) error {
+	if o.Results != "" && o.Shard == "" {
+		return errors.New("--results: want --shard, too")
 	}
-	if o.known, o.merges = s.Command.Context().Value(merged{}).(*results); o.Shard == "" && !o.merges {
+	if o.Image != "" && o.KubernetesJob == 0 {
+		return errors.New("--image: want --kubernetes-job, too")
+	}
+	if o.KubernetesJob > maxShards {
+		return fmt.Errorf("--kubernetes-job: %d, want at most %d pods", o.KubernetesJob, maxShards)
+	}
+	if o.KubernetesJob > 0 {
+		if err := o.writeJob(s, files); err != nil {
+			return err
+		}
+		return errOutputComplete
+	}
+	o.known, o.merges = s.Command.Context().Value(merged{}).(*results)
+	if o.Shard == "" && !o.merges {
 		o.known = newResults()
-		return
+		return nil
 	}
 	_, _ = fmt.Sscanf(o.Shard, "%d/%d", &o.i, &o.n)
-	cli.Refuse(!o.merges && (fmt.Sprintf("%d/%d", o.i, o.n) != o.Shard || o.n < max(o.i, 1) || o.n > maxShards || o.i < 0),
-		"--shard: %q, want i/n, as 1/4 to 4/4", o.Shard)
-	cli.Refuse(slices.Contains(files, "/dev/stdin"),
-		"--shard: want files, not standard input: ksim merge reads them again")
+	if !o.merges && (fmt.Sprintf("%d/%d", o.i, o.n) != o.Shard || o.n < max(o.i, 1) || o.n > maxShards || o.i < 0) {
+		return fmt.Errorf("--shard: %q, want i/n, as 1/4 to 4/4", o.Shard)
+	}
+	if slices.Contains(files, "/dev/stdin") {
+		return errors.New("--shard: want files, not standard input: ksim merge reads them again")
+	}
 	h := &header{Ksim: session.Version(), Command: studied(s.Command), Files: map[string]string{}}
 	for _, file := range files {
-		from := cli.ReadFile(file, "a file that the command reads") // unpacked: in the pods of a Job it is packed
+		from, err := cli.ReadFile(file, "a file that the command reads") // unpacked: in the pods of a Job it is packed
+		if err != nil {
+			return err
+		}
 		h.Files[file] = fmt.Sprintf("%x", sha256.Sum256(from.Data))
 	}
 	if o.merges {
 		h.Command = o.known.Command // the format may differ
-		o.known.belongs(h, "ksim merge")
-	} else {
-		o.open(s, h)
+		return o.known.belongs(h, "ksim merge")
 	}
+	return o.open(s, h)
 }
 
-// playAll returns what each run has shown. The runs are named by the commands that show them. A shard leaves out those
-// of others, and then ends the command, unless all need them to know what comes next.
-func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play func(i int) (T, error)) []T {
+// playAll returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
+// runs and then returns errOutputComplete, unless needed says that every shard needs all results to continue.
+func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play func(i int) (T, error)) ([]T, error) {
 	found := make([]T, len(names))
 	var wanted []int
 	for i, name := range names {
 		if result, known := o.known.runs[name]; known {
 			err := json.Unmarshal(result, &found[i])
-			cli.Refuse(err != nil, "the result of %s cannot be read: %v", name, err)
+			if err != nil {
+				return nil, fmt.Errorf("the result of %s cannot be read: %v", name, err)
+			}
 		} else if needed || o.n == 0 || i%o.n == o.i%o.n { // the pods of a Job are counted from 0
 			wanted = append(wanted, i)
 		}
@@ -106,7 +125,7 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 	if o.merges && len(wanted) > 0 {
 		w.Note("%d of %d runs are not in the results; they are played now", len(wanted), len(names))
 	}
-	cli.Must(w.Each(len(wanted), "runs", func(k int) (err error) {
+	if err := w.Each(len(wanted), "runs", func(k int) (err error) {
 		i := wanted[k]
 		if !o.writes(nil) { // more runs are of no use
 			return nil
@@ -116,12 +135,16 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 		}
 		o.writes(map[string]any{"run": names[i], "result": found[i]})
 		return nil
-	}))
-	cli.Refuse(o.lost != nil, "--shard: %s: %s", cmp.Or(o.Results, "standard output"), files.Reason(o.lost))
-	if o.n > 0 && !needed {
-		cli.Exit(cli.ExitOK, "")
+	}); err != nil {
+		return nil, cli.InternalError(err)
 	}
-	return found
+	if o.lost != nil {
+		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.Results, "standard output"), files.Reason(o.lost))
+	}
+	if o.n > 0 && !needed {
+		return nil, errOutputComplete
+	}
+	return found, nil
 }
 
 // writes writes a line of a shard's results, if there is one, and reports whether all lines could be written. Each is
@@ -130,7 +153,7 @@ func (o *Shards) writes(line any) bool {
 	o.lock.Lock()
 	defer o.lock.Unlock()
 	if o.n > 0 && line != nil && o.lost == nil {
-		o.lost = cli.Checked(func() { cli.WriteDocuments(o.out, "jsonl", []any{line}) })
+		o.lost = cli.WriteDocuments(o.out, "jsonl", []any{line})
 	}
 	return o.lost == nil
 }
@@ -140,22 +163,31 @@ type merged struct{}
 
 // Merge runs the command of the shards once more, with their results in place of its runs. An output that is not ""
 // replaces their format.
-func Merge(root *cobra.Command, files []string, output string) {
+func Merge(root *cobra.Command, files []string, output string) error {
 	all := newResults()
 	for _, name := range files {
-		from := cli.ReadFile(name, "a file that --shard has written")
-		all.read(name, from.Data)
+		from, err := cli.ReadFile(name, "a file that --shard has written")
+		if err != nil {
+			return err
+		}
+		if _, err := all.read(name, from.Data); err != nil {
+			return err
+		}
 	}
-	cli.Refuse(all.header == nil, "%s: no results", strings.Join(files, ", "))
+	if all.header == nil {
+		return fmt.Errorf("%s: no results", strings.Join(files, ", "))
+	}
 	args := slices.Clone(all.Command)
 	c, _, err := root.Find(args)
-	cli.Refuse(err != nil || c.Flags().Lookup("shard") == nil, "%s: no results of a command that has --shard: %s",
-		files[0], typed(args))
+	if err != nil || c.Flags().Lookup("shard") == nil {
+		return fmt.Errorf("%s: no results of a command that has --shard: %s",
+			files[0], typed(args))
+	}
 	if output != "" {
 		args = append(args, "--output="+output)
 	}
 	root.SetArgs(args)
-	cli.Check(root.ExecuteContext(context.WithValue(context.Background(), merged{}, all)))
+	return root.ExecuteContext(context.WithValue(context.Background(), merged{}, all))
 }
 
 // typed is a command as one types it.
@@ -192,19 +224,26 @@ type results struct {
 
 func newResults() *results { return &results{runs: map[string]json.RawMessage{}} }
 
-// belongs makes sure that other results are those of the same command, with the same files.
-func (r *results) belongs(h *header, where string) {
+// belongs returns an error unless h describes the same ksim version, command and files as the results so far.
+func (r *results) belongs(h *header, where string) error {
 	r.header = cmp.Or(r.header, h)
-	cli.Refuse(h.Ksim != r.Ksim, "%s: ksim %s has written results, and ksim %s others", where, r.Ksim, h.Ksim)
-	cli.Refuse(!slices.Equal(h.Command, r.Command), "%s: there are results of two commands: %s, and %s", where,
-		typed(r.Command), typed(h.Command))
-	cli.Refuse(!maps.Equal(h.Files, r.Files), "%s: the files that the command reads have changed since: %s", where,
-		strings.Join(slices.Sorted(maps.Keys(h.Files)), ", "))
+	if h.Ksim != r.Ksim {
+		return fmt.Errorf("%s: ksim %s has written results, and ksim %s others", where, r.Ksim, h.Ksim)
+	}
+	if !slices.Equal(h.Command, r.Command) {
+		return fmt.Errorf("%s: there are results of two commands: %s, and %s", where,
+			typed(r.Command), typed(h.Command))
+	}
+	if !maps.Equal(h.Files, r.Files) {
+		return fmt.Errorf("%s: the files that the command reads have changed since: %s", where,
+			strings.Join(slices.Sorted(maps.Keys(h.Files)), ", "))
+	}
+	return nil
 }
 
-// read takes in the lines of a file. A last line without its end was interrupted, and its run counts as not played.
-// Returned is how much of the file counts.
-func (r *results) read(name string, text []byte) int {
+// read adds the results in a file, and returns how many bytes it used. It ignores an incomplete last line, which an
+// interrupted shard may leave.
+func (r *results) read(name string, text []byte) (int, error) {
 	text = text[:bytes.LastIndexByte(text, '\n')+1]
 	number := 0
 	for line := range bytes.Lines(text) {
@@ -216,20 +255,24 @@ func (r *results) read(name string, text []byte) int {
 			Result json.RawMessage
 		}
 		if err := json.Unmarshal(line, &row); err == nil && row.Command != nil {
-			r.belongs(&row.header, where)
+			if err := r.belongs(&row.header, where); err != nil {
+				return 0, err
+			}
 			continue
 		}
-		cli.Refuse(row.Run == "" || row.Result == nil || r.header == nil,
-			"%s: not a result, want lines that --shard has written", where)
-		cli.Refuse(r.runs[row.Run] != nil && !bytes.Equal(r.runs[row.Run], row.Result),
-			"%s: another result than before for the same run: %s", where, row.Run)
+		if row.Run == "" || row.Result == nil || r.header == nil {
+			return 0, fmt.Errorf("%s: not a result, want lines that --shard has written", where)
+		}
+		if r.runs[row.Run] != nil && !bytes.Equal(r.runs[row.Run], row.Result) {
+			return 0, fmt.Errorf("%s: another result than before for the same run: %s", where, row.Run)
+		}
 		r.runs[row.Run] = row.Result
 	}
-	return len(text)
+	return len(text), nil
 }
 
-// open begins the results of a shard, or goes on at the end of its file.
-func (o *Shards) open(s *cli.Streams, h *header) {
+// open starts a shard's output. If the file of --results already has results, it continues after them.
+func (o *Shards) open(s *cli.Streams, h *header) error {
 	o.out, o.known = cli.Exact(s.Out, s.OutTerm), newResults()
 	if o.Results != "" {
 		text, err := files.Read(o.Results, files.Most)
@@ -240,14 +283,22 @@ func (o *Shards) open(s *cli.Streams, h *header) {
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			file, err = os.OpenFile(o.Results, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 		}
-		cli.Refuse(err != nil, "--results: %s: %s", o.Results, files.Reason(err))
+		if err != nil {
+			return fmt.Errorf("--results: %s: %s", o.Results, files.Reason(err))
+		}
 		o.out = file
-		cli.Check(file.Truncate(int64(o.known.read(o.Results, text))))
+		complete, err := o.known.read(o.Results, text)
+		if err != nil {
+			return err
+		}
+		if err := file.Truncate(int64(complete)); err != nil {
+			return err
+		}
 	}
 	if o.known.header == nil {
 		o.writes(h)
 	}
-	o.known.belongs(h, "--results: "+o.Results)
+	return o.known.belongs(h, "--results: "+o.Results)
 }
 
 // jobTemplate is an Indexed Job in which each pod plays a shard, and a ConfigMap with the files that the command reads.
@@ -261,12 +312,18 @@ const maxConfigMap = 1 << 20
 // inputFile is a file that the command reads. ksim reads it packed, too.
 type inputFile struct{ Path, Packed string }
 
-func (o *Shards) writeJob(s *cli.Streams, files []string) {
+// writeJob prints the manifest of a Job that runs all shards.
+func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 	size := 0
 	var packed []inputFile
 	for _, file := range files {
-		cli.Refuse(!filepath.IsLocal(file), "--kubernetes-job: %s: want a file in this folder or below it", file)
-		from := cli.ReadFile(file, "a file that the command reads")
+		if !filepath.IsLocal(file) {
+			return fmt.Errorf("--kubernetes-job: %s: want a file in this folder or below it", file)
+		}
+		from, err := cli.ReadFile(file, "a file that the command reads")
+		if err != nil {
+			return err
+		}
 		var small bytes.Buffer
 		writer := gzip.NewWriter(&small)
 		_, _ = writer.Write(from.Data) // memory takes it
@@ -275,11 +332,13 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) {
 		packed = append(packed, inputFile{filepath.ToSlash(filepath.Clean(file)),
 			base64.StdEncoding.EncodeToString(small.Bytes())})
 	}
-	cli.Refuse(size > maxConfigMap, "--kubernetes-job: the files have %d KiB when packed; a ConfigMap takes %d. "+
-		"Run the shards with --shard where the files are", size>>10, maxConfigMap>>10)
+	if size > maxConfigMap {
+		return fmt.Errorf("--kubernetes-job: the files have %d KiB when packed; a ConfigMap takes %d. "+
+			"Run the shards with --shard where the files are", size>>10, maxConfigMap>>10)
+	}
 	job := template.Must(template.New("job").Parse(jobTemplate))
-	cli.Check(job.Execute(cli.Exact(s.Out, s.OutTerm), map[string]any{"Files": packed, "Pods": o.KubernetesJob,
-		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(studied(s.Command), o.KubernetesJob)}))
+	return job.Execute(cli.Exact(s.Out, s.OutTerm), map[string]any{"Files": packed, "Pods": o.KubernetesJob,
+		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(studied(s.Command), o.KubernetesJob)})
 }
 
 // jobArgs returns the command line of each pod. The kubelet replaces $(JOB_COMPLETION_INDEX), which counts from 0, and

@@ -4,20 +4,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	"ksim/internal/ui/cli"
+	"github.com/stretchr/testify/require"
 )
 
 func TestResultsThatDoNotBelongTogetherAreRefused(t *testing.T) {
 	all := newResults()
-	all.read("1", []byte(`{"ksim":"1.0","command":["whatif"],"shard":"1/2"}
+	_, err := all.read("1", []byte(`{"ksim":"1.0","command":["whatif"],"shard":"1/2"}
 {"run":"a","result":1}
 `))
+	require.NoError(t, err)
 	for text, want := range map[string]string{ // any order: each is refused
 		`{"ksim":"2.0","command":["whatif"],"shard":"2/2"}`: "2:1:1: ksim 1.0 has written results, and ksim 2.0 others",
 		`{"run":"a","result":2}`:                            "2:1:1: another result than before for the same run: a",
 	} {
-		err := cli.Checked(func() { all.read("2", []byte(text+"\n")) })
+		_, err := all.read("2", []byte(text+"\n"))
 		assert.ErrorContains(t, err, want)
 	}
 	assert.Equal(t, []string{"whatif", "--require=$$(x)", "--shard=$(JOB_COMPLETION_INDEX)/2"},

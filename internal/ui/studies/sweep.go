@@ -2,21 +2,22 @@ package studies
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
-
-	"k8s.io/utils/ptr"
 )
 
-// Sweep is what `ksim sweep` is asked: each of Set may have several values.
+// Sweep holds the options of `ksim sweep`. Each entry of Set may list several values.
 type Sweep struct {
 	cli.Request
 	Shards
@@ -27,15 +28,19 @@ type Sweep struct {
 const maxTried = 100
 
 // combinations returns each combination of the values, as lists of name=value.
-func combinations(set []string) [][]string {
+func combinations(set []string) ([][]string, error) {
 	all := [][]string{nil}
 	for _, text := range set {
 		name, list, ok := strings.Cut(text, "=")
-		cli.Refuse(!ok || name == "", "--set: %q, want name=value,value", text)
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--set: %q, want name=value,value", text)
+		}
 		values := []string{""}
 		if list != "" {
 			read, err := csv.NewReader(strings.NewReader(list)).Read()
-			cli.Refuse(err != nil, "--set: %q: %v", text, err)
+			if err != nil {
+				return nil, fmt.Errorf("--set: %q: %v", text, err)
+			}
 			values = read
 		}
 		var next [][]string
@@ -45,21 +50,32 @@ func combinations(set []string) [][]string {
 			}
 		}
 		all = next
-		cli.Refuse(len(all) > maxTried, "--set: more than %d combinations", maxTried)
+		if len(all) > maxTried {
+			return nil, fmt.Errorf("--set: more than %d combinations", maxTried)
+		}
 	}
-	return slices.CompactFunc(all, slices.Equal[[]string])
+	return slices.CompactFunc(all, slices.Equal[[]string]), nil
 }
 
-// Do runs the scenario with each combination of values, and shows what comes of it.
-func (o *Sweep) Do(s *cli.Streams, words []string) {
-	all := combinations(o.Set)
-	cli.Refuse(len(all) < 2, "--set: want several values of a setting, as in --set workers=2,4,6")
+// Do runs the scenario with each combination of values, and compares the outcomes.
+func (o *Sweep) Do(s *cli.Streams, words []string) error {
+	all, err := combinations(o.Set)
+	if err != nil {
+		return err
+	}
+	if len(all) < 2 {
+		return errors.New("--set: want several values of a setting, as in --set workers=2,4,6")
+	}
 	work := cli.NewWork(s)
 	var inputs []cli.Input
 	var runs []string // the commands that show them
 	for _, set := range all {
 		one := cli.Request{Set: set, Seed: o.Seed}
-		inputs = append(inputs, one.LoadWhole(s, words...)[0])
+		loaded, err := one.LoadWhole(s, words...)
+		if err != nil {
+			return err
+		}
+		inputs = append(inputs, loaded[0])
 		run := runOf(words, set)
 		if o.Seed != nil {
 			run += fmt.Sprintf(" --seed %d", *o.Seed)
@@ -67,15 +83,23 @@ func (o *Sweep) Do(s *cli.Streams, words []string) {
 		runs = append(runs, run)
 	}
 	cli.Warn(s.Err, inputs[0].Warnings)
-	o.begin(s, inputs[0].Files)
-	columns := playAll(work, &o.Shards, runs, false, func(i int) (*column, error) {
-		return try(inputs[i].Scenario, inputs[i].Moment.Seed, work.Look), nil
+	if err := o.begin(s, inputs[0].Files); err != nil {
+		return err
+	}
+	columns, err := playAll(work, &o.Shards, runs, false, func(i int) (*column, error) {
+		return try(inputs[i].Scenario, inputs[i].Moment.Seed, work.Look)
 	})
+	if err != nil {
+		return err
+	}
 	for i, c := range columns {
 		c.Set, c.Run = all[i], runs[i]
 	}
-	s.Answer(o.Output, columns)
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, columns)
+	}
 	sweepText(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
+	return nil
 }
 
 // column is what came of a scenario with one value for each setting.
@@ -92,8 +116,11 @@ type figure struct {
 }
 
 // try runs a scenario, and its cluster once more without its steps.
-func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) *column {
-	s = cli.Got(s.ForSeed(seed))
+func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*column, error) {
+	s, err := s.ForSeed(seed)
+	if err != nil {
+		return nil, err
+	}
 	free := *s
 	free.Vary, free.Expect = nil, nil
 	for _, e := range s.Expect {
@@ -102,7 +129,10 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) *colu
 			free.Expect = append(free.Expect, e)
 		}
 	}
-	o := cli.Got(story.Play(&free, seed, runner.Options{Quiet: true, Progress: look}))
+	o, err := story.Play(&free, seed, runner.Options{Quiet: true, Progress: look})
+	if err != nil {
+		return nil, err
+	}
 	c := &column{Guidance: o.Guidance}
 	for _, e := range o.Expectations {
 		until := story.Amount{Value: e.T.Seconds()}
@@ -116,8 +146,10 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) *colu
 	for _, f := range story.Outcomes(o) {
 		c.Figures = append(c.Figures, figure{f, false})
 	}
-	c.costs(s, seed, look)
-	return c
+	if err := c.costs(s, seed, look); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // A cluster is watched for calmFor while nothing happens. In another run a worker, which works, is cut off for 10, 20,
@@ -130,12 +162,15 @@ const (
 )
 
 // costs measures what the settings of a cluster cost while nothing fails.
-func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) {
+func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) error {
 	idle := *s
 	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(calmFor)
-	played := cli.Got(story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look}))
+	played, err := story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look})
+	if err != nil {
+		return err
+	}
 	if played.Duration == 0 { // the scenario's own run tells why it cannot begin
-		return
+		return nil
 	}
 	add := func(name string, value float64) {
 		cost := story.Outcome{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
@@ -153,14 +188,18 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
 	add("changes of leaders in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
-		return
+		return nil
 	}
 	idle.Duration = ptr.To(interrupted)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
 		Run: strings.ReplaceAll(interruptions, "WORKER", s.Spec.Workers[0].Name)}}
-	played = cli.Got(story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look}))
+	played, err = story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look})
+	if err != nil {
+		return err
+	}
 	nodeLost := func(c story.Change) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
 	add("false alarms (of 5)", count(played, nodeLost))
+	return nil
 }
 
 // sweepText writes a column for each combination of values, in several tables if the columns do not fit.

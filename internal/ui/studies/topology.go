@@ -17,7 +17,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Topologies is what `ksim topology compare` is asked.
+// Topologies holds the options of `ksim topology compare`.
 type Topologies struct {
 	Failures int
 	Every    bool
@@ -28,7 +28,7 @@ type Topologies struct {
 	Output   cli.Choice
 	Shards
 
-	saw func(run string, seen *outage.Observation) // is told of each run; may be nil
+	saw func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
 }
 
 // NewTopologies returns the defaults.
@@ -46,39 +46,68 @@ const eventsPerSecond = 1_000_000
 const maxStates = 1_000_000
 
 // Do simulates the failures of each topology, and compares what users lose.
-func (o *Topologies) Do(s *cli.Streams, words []string) {
-	cli.Refuse(o.Failures < 1 || o.Failures > maxFailures, "--failures: %d, want 1 to %d", o.Failures, maxFailures)
-	cli.Refuse(o.Budget < 0 || o.Budget > 24*time.Hour, "--budget: %s, want 0s to 24h", o.Budget)
-	d := o.compare(s, words, func(files []string) { o.begin(s, files) })
+func (o *Topologies) Do(s *cli.Streams, words []string) error {
+	if o.Failures < 1 || o.Failures > maxFailures {
+		return fmt.Errorf("--failures: %d, want 1 to %d", o.Failures, maxFailures)
+	}
+	if o.Budget < 0 || o.Budget > 24*time.Hour {
+		return fmt.Errorf("--budget: %s, want 0s to 24h", o.Budget)
+	}
+	d, err := o.compare(s, words, func(files []string) error { return o.begin(s, files) })
+	if err != nil {
+		return err
+	}
 	switch o.Output {
 	case "json":
-		cli.WriteJSON(s.Out, d.Review)
+		if err := cli.WriteJSON(s.Out, d.Review); err != nil {
+			return err
+		}
 	case "html":
-		cli.Check(d.HTML(s.Out))
+		if err := d.HTML(s.Out); err != nil {
+			return err
+		}
 	default:
-		cli.Check(d.Text(layout.Page{Writer: s.Out, Width: s.Style("never").Width}))
+		if err := d.Text(layout.Page{Writer: s.Out, Width: s.Style("never").Width}); err != nil {
+			return err
+		}
 	}
-	cli.Verdict(len(d.Missed) == 0)
+	if len(d.Missed) != 0 {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 // compare plays the runs that are not known yet. Before the first one, it calls begin with the files that it has read.
-func (o *Topologies) compare(s *cli.Streams, words []string, begin func(files []string)) *review.Document {
-	rates := readRates(o.Rates)
-	studies := o.studies(s, words, rates.Reboot.Takes)
+func (o *Topologies) compare(s *cli.Streams, words []string,
+	begin func(files []string) error) (*review.Document, error) {
+	rates, err := readRates(o.Rates)
+	if err != nil {
+		return nil, err
+	}
+	studies, err := o.studies(s, words, rates.Reboot.Takes)
+	if err != nil {
+		return nil, err
+	}
 	files := slices.DeleteFunc(slices.Concat(words, []string{o.Rates}), func(word string) bool {
 		return word == "" || scenario.IsTopology(word)
 	})
-	begin(files)
-	o.play(cli.NewWork(s), studies, &rates)
+	if err := begin(files); err != nil {
+		return nil, err
+	}
+	if err := o.play(cli.NewWork(s), studies, &rates); err != nil {
+		return nil, err
+	}
 	d := &review.Document{Review: outage.NewReview(studies, rates), Question: o.Question, Command: o.command(words),
 		Version: session.Version()}
 	for _, study := range studies {
 		d.Designs = append(d.Designs, study.Topology)
 	}
 	var data bytes.Buffer
-	cli.WriteJSON(&data, d.Review)
+	if err := cli.WriteJSON(&data, d.Review); err != nil {
+		return nil, err
+	}
 	d.Digest = fmt.Sprintf("%x", sha256.Sum256(data.Bytes()))
-	return d
+	return d, nil
 }
 
 // command returns the command that gives the same numbers.
@@ -102,17 +131,25 @@ func (o *Topologies) command(words []string) string {
 	return typed(args)
 }
 
-func readRates(file string) availability.Rates {
-	var from scenario.Source
-	if file != "" {
-		from = cli.ReadFile(file, "a file with rates")
+// readRates reads the failure rates from a file. Without a file, it returns the defaults.
+func readRates(file string) (availability.Rates, error) {
+	if file == "" {
+		return availability.ReadRates("", nil)
 	}
-	return cli.Got(availability.ReadRates(file, from.Data))
+	from, err := cli.ReadFile(file, "a file with rates")
+	if err != nil {
+		return availability.Rates{}, err
+	}
+	return availability.ReadRates(file, from.Data)
 }
 
 // variants returns each topology with each combination of the values of --set. A variant is named after what differs.
-func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) (all []*scenario.Topology) {
-	sets := combinations(o.Set)
+func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
+	sets, err := combinations(o.Set)
+	if err != nil {
+		return nil, err
+	}
+	var all []*scenario.Topology
 	for _, t := range topologies {
 		for _, set := range sets {
 			var params []scenario.Param
@@ -125,7 +162,9 @@ func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) (
 				}
 			}
 			variant, ignored, err := outage.Vary(t, params)
-			cli.Check(err)
+			if err != nil {
+				return nil, err
+			}
 			for _, p := range ignored {
 				s.Note("%s: warning: %s", t.Name, p.Message)
 			}
@@ -136,25 +175,37 @@ func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) (
 			all = append(all, variant)
 		}
 	}
-	return all
+	return all, nil
 }
 
 // studies returns a study of each topology.
-func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study) {
-	for _, t := range o.variants(s, cli.Topologies(words)) {
-		cli.Refuse(len(t.Spec.Workers) == 0, "%s: workers: 0, want 1 or more: the application has to run somewhere", t.Name)
+func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
+	topologies, err := cli.Topologies(words)
+	if err != nil {
+		return nil, err
+	}
+	variants, err := o.variants(s, topologies)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range variants {
+		if len(t.Spec.Workers) == 0 {
+			return nil, fmt.Errorf("%s: workers: 0, want 1 or more: the application has to run somewhere", t.Name)
+		}
 		study := outage.NewStudy(t, o.Failures, o.Every, reboot)
 		n := study.States()
-		cli.Refuse(n > maxStates, "%s: --failures: %d, want less: %d parts can fail in %s combinations, and at most %s are "+
-			"compared", t.Name, o.Failures, len(study.Parts), outage.Digits(n), outage.Digits(maxStates))
+		if n > maxStates {
+			return nil, fmt.Errorf("%s: --failures: %d, want less: %d parts can fail in %s combinations, and at most %s are "+
+				"compared", t.Name, o.Failures, len(study.Parts), outage.Digits(n), outage.Digits(maxStates))
+		}
 		all = append(all, study)
 	}
-	return all
+	return all, nil
 }
 
 // play plays the runs that the studies need, and those that the budget allows. Each shard needs the results of the
 // first ones, since they decide which others there are.
-func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availability.Rates) {
+func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availability.Rates) error {
 	next := func() (plays []outage.Play) {
 		for _, s := range studies {
 			plays = append(plays, s.Next()...)
@@ -163,24 +214,32 @@ func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availa
 	}
 	budget := &outage.Budget{Events: uint64(o.Budget.Seconds() * eventsPerSecond)}
 	for plays := next(); len(plays) > 0; plays = outage.More(studies, rates, budget) {
-		o.playRound(work, plays, true)
+		if err := o.playRound(work, plays, true); err != nil {
+			return err
+		}
 	}
-	o.playRound(work, next(), false)
+	return o.playRound(work, next(), false)
 }
 
-// playRound plays runs side by side. needed: by all shards.
-func (o *Topologies) playRound(work *cli.Work, plays []outage.Play, needed bool) {
+// playRound executes runs in parallel. If needed is true, every shard executes all of them.
+func (o *Topologies) playRound(work *cli.Work, plays []outage.Play, needed bool) error {
 	var names []string
 	for _, p := range plays {
 		names = append(names, p.Command())
 	}
-	seen := playAll(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
+	seen, err := playAll(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
 		return plays[i].Observe(work.Look)
 	})
+	if err != nil {
+		return err
+	}
 	for i, p := range plays {
 		p.Saw(seen[i])
 		if o.saw != nil {
-			o.saw(names[i], seen[i])
+			if err := o.saw(names[i], seen[i]); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
 }

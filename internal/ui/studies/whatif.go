@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"path/filepath"
 	"regexp"
@@ -24,7 +23,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// Whatif is what `ksim whatif` is asked.
+// Whatif holds the options of `ksim whatif`.
 type Whatif struct {
 	Filename, Lose, Drain, Add, Require []string
 	For                                 time.Duration // the run after each loss, or an upgrade
@@ -46,102 +45,163 @@ type outlook struct {
 }
 
 // Do lets parts of a copy of the cluster fail, each in a run of its own, and reports what is lost.
-func (o *Whatif) Do(s *cli.Streams, _ []string) {
+func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	for i, file := range o.Filename {
 		if file == "-" {
 			o.Filename[i] = "/dev/stdin"
 		}
 	}
-	o.Save.Check([]cli.Input{{Files: o.Filename}})
-	o.check()
-	required := o.requirements()
+	if err := o.Save.Check([]cli.Input{{Files: o.Filename}}); err != nil {
+		return err
+	}
+	if err := o.check(); err != nil {
+		return err
+	}
+	required, err := o.requirements()
+	if err != nil {
+		return err
+	}
 	work := cli.NewWork(s)
-	d := o.read()
-	events, left := o.events(d)
-	o.begin(s, o.Filename)
+	d, err := o.read()
+	if err != nil {
+		return err
+	}
+	events, left, err := o.events(d)
+	if err != nil {
+		return err
+	}
+	if err := o.begin(s, o.Filename); err != nil {
+		return err
+	}
 	found := outlook{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
 	if left > 0 {
 		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; --lose and "+
 			"--drain try those that you name", story.Count(left, "node")))
 	}
-	found.Cases = o.play(work, d, events)
+	found.Cases, err = o.play(work, d, events)
+	if err != nil {
+		return err
+	}
 	found.NotModelled = append(found.NotModelled, notReady(found.Cases)...)
 	var unsaved error
 	if o.Maintenance {
-		cli.Must(work.Each(1, "the whole plan is played", func(int) (err error) {
+		if err := work.Each(1, "the whole plan is played", func(int) (err error) {
 			found.Plan, err = whatif.Maintain(d, found.Cases, o.For, work.Look)
 			return err
-		}))
-		unsaved = cli.Checked(func() { o.Save.Write(func(w io.Writer) { fmt.Fprint(w, found.Plan.Scenario) }) })
+		}); err != nil {
+			return cli.InternalError(err)
+		}
+		unsaved = o.Save.Write([]byte(found.Plan.Scenario))
 	}
 	if o.Output == "json" {
-		cli.WriteJSON(s.Out, found)
+		if err := cli.WriteJSON(s.Out, found); err != nil {
+			return err
+		}
 	} else {
 		t := outlookText{Whatif: o, outlook: &found, Nodes: d.Nodes(), Pods: d.Pods}
-		t.Added = cli.Got(d.With(strings.Join(o.Add, ","))).Nodes() - t.Nodes
-		t.write(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)})
+		enlarged, err := d.With(strings.Join(o.Add, ","))
+		if err != nil {
+			return err
+		}
+		t.Added = enlarged.Nodes() - t.Nodes
+		if err := t.write(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)}); err != nil {
+			return err
+		}
 	}
-	cli.Check(unsaved)
-	demand(s, required, found.Cases)
+	if unsaved != nil {
+		return unsaved
+	}
+	return demand(s, required, found.Cases)
 }
 
-func (o *Whatif) check() {
+// check validates the flags.
+func (o *Whatif) check() error {
 	// chosen: within a minute nobody notices that a node is gone; a step may last an hour.
 	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxLength - time.Hour
-	cli.Refuse(len(o.Filename) == 0, "-f is missing: want a file with %s", kubectlGet)
-	cli.Refuse(o.For <= 0 || o.For > longest, "--for: %s, want at most %s", o.For, scenario.Duration(longest))
-	cli.Refuse(!o.Maintenance && o.Save.Path != "", "--save: there is only a plan to save with --maintenance")
-	cli.Refuse(o.Maintenance && len(o.Lose) > 0,
-		"--lose: nothing is lost with --maintenance; --drain names the nodes of the plan")
-	cli.Refuse(o.Maintenance && len(o.Add) > 0, "--add: no nodes are added with --maintenance")
-	cli.Refuse(o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade),
-		"--for: %s, want %s to %s with --maintenance", o.For, scenario.Duration(shortestUpgrade),
-		scenario.Duration(longestUpgrade))
-	for _, file := range o.Filename {
-		cli.Refuse(o.Save.Path != "" && filepath.Dir(file) != filepath.Dir(o.Save.Path),
-			"--save: the plan reads %s again; save it in the same folder", file)
+	if len(o.Filename) == 0 {
+		return fmt.Errorf("-f is missing: want a file with %s", kubectlGet)
 	}
+	if o.For <= 0 || o.For > longest {
+		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.Duration(longest))
+	}
+	if !o.Maintenance && o.Save.Path != "" {
+		return errors.New("--save: there is only a plan to save with --maintenance")
+	}
+	if o.Maintenance && len(o.Lose) > 0 {
+		return errors.New("--lose: nothing is lost with --maintenance; --drain names the nodes of the plan")
+	}
+	if o.Maintenance && len(o.Add) > 0 {
+		return errors.New("--add: no nodes are added with --maintenance")
+	}
+	if o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade) {
+		return fmt.Errorf("--for: %s, want %s to %s with --maintenance", o.For, scenario.Duration(shortestUpgrade),
+			scenario.Duration(longestUpgrade))
+	}
+	for _, file := range o.Filename {
+		if o.Save.Path != "" && filepath.Dir(file) != filepath.Dir(o.Save.Path) {
+			return fmt.Errorf("--save: the plan reads %s again; save it in the same folder", file)
+		}
+	}
+	return nil
 }
 
 const kubectlGet = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
 
-func (o *Whatif) read() *dump.Dump {
+// read loads the copy of the real cluster.
+func (o *Whatif) read() (*dump.Dump, error) {
 	var files []dump.File
 	for _, word := range o.Filename {
-		from := cli.ReadFile(word, kubectlGet)
+		from, err := cli.ReadFile(word, kubectlGet)
+		if err != nil {
+			return nil, err
+		}
 		files = append(files, dump.File{Name: from.Name, Data: from.Data})
 	}
-	d := cli.Got(dump.Read(files, dump.Options{Each: cli.SideBySide}))
-	cli.Check(d.Check())
-	return d
+	d, err := dump.Read(files, dump.Options{Each: cli.SideBySide})
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Check(); err != nil {
+		return nil, err
+	}
+	return d, nil
 }
 
-// events returns what is to happen: what the user names, or everything that can. left is how many nodes are left out.
-func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int) {
+// events returns the losses and drains to simulate: those that the user names, or else all that matter. left is the
+// number of nodes that are skipped.
+func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int, err error) {
 	for _, word := range o.Lose {
 		list = append(list, whatif.Event{Set: "lose", To: word})
 	}
 	for _, word := range o.Drain {
-		cli.Refuse(!strings.HasPrefix(word, "node/"), "--drain: %q, want node/NAME", word)
+		if !strings.HasPrefix(word, "node/") {
+			return nil, 0, fmt.Errorf("--drain: %q, want node/NAME", word)
+		}
 		list = append(list, whatif.Event{Set: "drain", To: word})
 	}
 	for _, e := range list {
 		_, err := d.Target(e.To)
-		cli.Refuse(err != nil, "--%s: %v", e.Set, err)
+		if err != nil {
+			return nil, 0, fmt.Errorf("--%s: %v", e.Set, err)
+		}
 	}
-	_, err := d.With(strings.Join(o.Add, ","))
-	cli.Refuse(err != nil, "--add: %v", err)
+	_, err = d.With(strings.Join(o.Add, ","))
+	if err != nil {
+		return nil, 0, fmt.Errorf("--add: %v", err)
+	}
 	switch {
 	case list != nil:
-		return list, 0
+		return list, 0, nil
 	case o.Maintenance:
-		return whatif.MaintenanceEvents(d)
+		list, left = whatif.MaintenanceEvents(d)
+	default:
+		list, left = whatif.Events(d)
 	}
-	return whatif.Events(d)
+	return list, left, nil
 }
 
 // play runs a copy of the cluster for each event, and returns the worst first.
-func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*whatif.Case {
+func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) ([]*whatif.Case, error) {
 	var runs []string // the commands that show them
 	for i := range events {
 		events[i].Add = strings.Join(o.Add, ",")
@@ -151,7 +211,7 @@ func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*wh
 	if measured == nil {
 		measured = whatif.Decisive(d)
 	}
-	cases := playAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
+	cases, err := playAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
 		e, play := events[i], whatif.Play
 		if e.Set == "lose" && slices.Contains(measured, e.To) {
 			play = whatif.Measure
@@ -167,8 +227,11 @@ func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) []*wh
 		}
 		return c, nil
 	})
+	if err != nil {
+		return nil, err
+	}
 	whatif.Sort(cases)
-	return cases
+	return cases, nil
 }
 
 // command returns the command that plays an event, and goes on for look after it.
@@ -200,7 +263,7 @@ func notReady(cases []*whatif.Case) []string {
 type requirement = condition.Fields[whatif.Case]
 
 // requirements reads the conditions of --require, and reports everything that is wrong with them.
-func (o *Whatif) requirements() (all []*requirement) {
+func (o *Whatif) requirements() (all []*requirement, err error) {
 	var wrong []error
 	for _, text := range o.Require {
 		r, issues := condition.OverFields[whatif.Case](text)
@@ -209,13 +272,15 @@ func (o *Whatif) requirements() (all []*requirement) {
 		}
 		all = append(all, r)
 	}
-	cli.Check(errors.Join(wrong...))
-	return all
+	if err := errors.Join(wrong...); err != nil {
+		return nil, err
+	}
+	return all, nil
 }
 
-// demand tells which cases do not meet the requirements. What is required of the capacity applies to the cases that
-// have one, and there must be some.
-func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) {
+// demand reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A requirement on
+// the capacity applies to the cases that have one; at least one must.
+func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error {
 	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
@@ -238,7 +303,10 @@ func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) {
 			met = false
 		}
 	}
-	cli.Verdict(met)
+	if !met {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
 }
 
 // words are functions of all templates.
@@ -292,14 +360,14 @@ func including(list []string, name string) []string {
 	return append(list, name)
 }
 
-func (t *outlookText) write(page layout.Page) {
+func (t *outlookText) write(page layout.Page) error {
 	if t.Plan != nil {
 		t.plan()
 	} else {
 		t.losses()
 	}
 	printable.Clean(t) // a name from the file begins no line of its own
-	tell(page, "whatif", t)
+	return writeReport(page, "whatif", t)
 }
 
 func (t *outlookText) losses() {
@@ -340,7 +408,10 @@ func hit(workloads []whatif.Workload, gone bool) string {
 		return "-"
 	}
 	longest := scenario.Clock(time.Duration(slices.Max(lengths)) * time.Second)
-	return fmt.Sprintf("%d for %s%s", len(lengths), map[bool]string{true: "≤"}[len(lengths) > 1], longest)
+	if len(lengths) > 1 {
+		longest = "≤" + longest
+	}
+	return fmt.Sprintf("%d for %s", len(lengths), longest)
 }
 
 var digits = regexp.MustCompile(`\d+`)

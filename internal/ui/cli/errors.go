@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+)
+
+// The exit statuses of ksim, as `ksim help exit-codes` lists them.
+const (
+	ExitOK          = 0
+	ExitFailed      = 1   // an expectation did not hold
+	ExitUsage       = 2   // the request is wrong; nothing was run
+	ExitInternal    = 3   // ksim itself failed
+	ExitInterrupted = 130 // 128 + SIGINT, as in a shell
+)
+
+// StatusError is an error that determines the exit status. All other errors lead to ExitUsage.
+type StatusError struct {
+	Status int
+	// Message is printed to standard error. It is empty if the command has already reported the outcome.
+	Message string
+}
+
+func (e *StatusError) Error() string { return e.Message }
+
+// StatusErrorf returns a StatusError with a formatted message.
+func StatusErrorf(status int, format string, args ...any) error {
+	return &StatusError{Status: status, Message: fmt.Sprintf(format, args...)}
+}
+
+// ExitStatus returns a StatusError without a message, for a command that has already reported its outcome.
+func ExitStatus(status int) error {
+	return &StatusError{Status: status}
+}
+
+// InternalError marks err as a failure of ksim itself, which leads to ExitInternal. It returns nil if err is nil.
+func InternalError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return StatusErrorf(ExitInternal, "ksim failed: %v", err)
+}
+
+// StatusOf returns the exit status for the error that a command returned.
+func StatusOf(err error) int {
+	if err == nil {
+		return ExitOK
+	}
+	var withStatus *StatusError
+	if errors.As(err, &withStatus) {
+		return withStatus.Status
+	}
+	return ExitUsage
+}
+
+// Safely calls do and returns its error. If do panics, the error has the panic's value and the stack, so that one
+// broken run does not take others down with it.
+func Safely(do func() error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v\n%s", r, debug.Stack())
+		}
+	}()
+	return do()
+}
