@@ -2,8 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,15 +9,15 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/internal/scenario"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/cockpit"
+	"ksim/internal/ui/course"
 )
 
 // learner goes through a course on a small screen.
 type learner struct {
-	*course
+	*course.Course
 	screen  tcell.SimulationScreen
 	cockpit *driver
 }
@@ -27,12 +25,12 @@ type learner struct {
 func newLearner(t *testing.T, scenario string) *learner {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Chdir(t.TempDir())
-	c := newCourse(&cli.Streams{Getenv: os.Getenv}, cli.Request{}, scenario)
-	questions, err := c.open()
+	c := course.New(&cli.Streams{Getenv: os.Getenv}, cli.Request{}, scenario)
+	questions, err := c.Open()
 	require.NoError(t, err)
-	t.Cleanup(func() { c.leave(false) })
-	begun := cockpit.New(c.session, &cockpit.Reader{Course: c, Questions: questions})
-	l := &learner{c, newScreen(t), &driver{Cockpit: begun, session: c.session}}
+	t.Cleanup(func() { c.Leave(false) })
+	begun := cockpit.New(c.Session, &cockpit.Reader{Course: c, Questions: questions})
+	l := &learner{c, newScreen(t), &driver{Cockpit: begun, session: c.Session}}
 	l.screen.SetSize(80, 24)
 	l.press("")
 	return l
@@ -44,8 +42,8 @@ func (l *learner) press(keys ...string) string {
 		l.cockpit.Press(l.screen, key)
 	}
 	for {
-		before := l.session.Now()
-		if l.cockpit.Pass(l.screen, time.Second/30); l.session.Now() == before {
+		before := l.Session.Now()
+		if l.cockpit.Pass(l.screen, time.Second/30); l.Session.Now() == before {
 			l.cockpit.Settle(l.screen)
 			return text(l.screen)
 		}
@@ -72,7 +70,7 @@ func TestALessonAsksBeforeItShows(t *testing.T) {
 
 	l.cockpit.Press(l.screen, "?")
 	l.cockpit.Press(l.screen, "enter")
-	for l.session.Now() < 3*time.Minute {
+	for l.Session.Now() < 3*time.Minute {
 		l.cockpit.Pass(l.screen, time.Second/30)
 	}
 	l.cockpit.Settle(l.screen)
@@ -106,36 +104,4 @@ func TestAChapterEndsWithADrill(t *testing.T) {
 	assert.Contains(t, text(l.screen), "PASSED")
 	assert.Contains(t, l.press("enter"), "Question 1 of 3  A worker dies")
 	assert.True(t, l.Scenarios["node-repair"].Drill)
-}
-
-// A question that was missed returns after a day, and then after longer and longer times, until it is known.
-func TestMissedQuestionsReturnAfterDays(t *testing.T) {
-	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]learnt{"one": {}},
-		course: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
-	p.answered("one", "When?", false)
-	p.answered("one", "Where?", true)
-	var returned []string
-	for range 100 {
-		if next := p.next(nil); next.scenario == "one" {
-			returned = append(returned, p.in(0))
-			require.Equal(t, []string{"When?"}, next.only)
-			p.answered("one", "When?", len(returned) != 2)
-		}
-		require.Equal(t, "two", p.next(nil).scenario, "what is not due does not delay the course")
-		p.today = p.today.AddDate(0, 0, 1)
-	}
-	require.Equal(t, "2026-12-31 2027-01-03 2027-01-04 2027-01-07 2027-01-16 2027-02-12", strings.Join(returned, " "))
-	require.Empty(t, p.Missed)
-}
-
-// A damaged file is told, and the course begins again.
-func TestProgressThatCannotBeReadIsTold(t *testing.T) {
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	var notes strings.Builder
-	s := &cli.Streams{Getenv: os.Getenv, Err: &notes}
-	p := readProgress(s)
-	require.NoError(t, os.MkdirAll(filepath.Dir(p.path), 0o755))
-	require.NoError(t, os.WriteFile(p.path, []byte("50\n2\n"), 0o600))
-	require.Equal(t, "crash-or-delete", readProgress(s).next(nil).scenario)
-	require.Contains(t, notes.String(), "note: your progress cannot be read")
 }

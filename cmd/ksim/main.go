@@ -5,18 +5,16 @@ import (
 	"compress/gzip"
 	"embed"
 	_ "embed"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"ksim/internal/host/fence"
 	"ksim/internal/host/files"
@@ -25,13 +23,21 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/grading"
+	"ksim/internal/ui/authoring"
+	"ksim/internal/ui/catalog"
 	"ksim/internal/ui/cli"
+	"ksim/internal/ui/course"
+	"ksim/internal/ui/interactive"
+	"ksim/internal/ui/limits"
 	"ksim/internal/ui/site"
 	"ksim/internal/ui/studies"
 	"ksim/sim/api/validation"
 	"ksim/sim/shell"
 	"ksim/sim/userland/program"
 )
+
+// Kubernetes' libraries would log some malformed objects of clients to the terminal, and so into the cockpit.
+func init() { utilruntime.ErrorHandlers = nil }
 
 func main() {
 	fence.Enter()
@@ -85,27 +91,29 @@ func newRootCmd(s *cli.Streams) *cobra.Command {
 	command := func(use string, what cli.Doer) *cobra.Command { return newCommand(s, use, what) }
 	topology := command("topology", nil)
 	cli.Group(topology)
-	topology.AddCommand(command("topology-list", &topologyList{}), command("topology-show [topology]...", &topologyShow{}),
+	topology.AddCommand(command("topology-list", &catalog.TopologyList{}), command("topology-show [topology]...", &catalog.TopologyShow{}),
 		command("topology-compare <topology>...", studies.NewTopologies()))
-	in("learn", command("list [term]...", &listOptions{}), command("learn [scenario]", &learnOptions{}),
-		command("drill <scenario>", &drillOptions{}),
+	in("learn", command("list [term]...", &catalog.List{}), command("learn [scenario]", &course.Learn{}),
+		command("drill <scenario>", &interactive.Drill{}),
 		command("grade <scenario> <file|folder>...", &grading.Request{Seeds: 1}))
-	in("run", command("run <scenario>...", &studies.Run{Runs: 1}), command("shell [scenario]", &shellOptions{}),
-		command("play [scenario]", &playOptions{Size: screenSize}), command("why <scenario> <object>", &whyOptions{}),
+	in("run", command("run <scenario>...", &studies.Run{Runs: 1}), command("shell [scenario]", &interactive.Shell{}),
+		command("play [scenario]", &interactive.Play{Size: interactive.DefaultScreenSize}), command("why <scenario> <object>", &studies.Why{}),
 		topology, command("whatif", &studies.Whatif{For: studies.LookFor}), command("sweep <scenario>", &studies.Sweep{}),
 		command("merge <file>...", &mergeOptions{}),
 		command("verify <expected> [file]...", &studies.Verify{}))
-	in("run", command("serve [scenario]", &serveOptions{clientOptions: clientOptions{Speed: 1}}),
-		command("test [scenario] -- [command]...", &testOptions{clientOptions{Speed: 1}}))
-	in("write", command("new <name>", &newOptions{}), command("show <scenario>", &showOptions{}),
-		command("lint <scenario>...", &lintOptions{}), command("check <scenario>...", &studies.Check{Seeds: 5}),
+	serve, test := &interactive.Serve{}, &interactive.Test{}
+	serve.Speed, test.Speed = 1, 1
+	in("run", command("serve [scenario]", serve),
+		command("test [scenario] -- [command]...", test))
+	in("write", command("new <name>", &authoring.New{}), command("show <scenario>", &authoring.Show{}),
+		command("lint <scenario>...", &authoring.Lint{}), command("check <scenario>...", &studies.Check{Seeds: 5}),
 		command("shrink <scenario>", &studies.Shrink{}), command("schema", cli.Func(schema)),
-		command("seal <scenario>", cli.Func(seal)),
+		command("seal <scenario>", cli.Func(authoring.Seal)),
 		command("site [folder] [scenario|folder]...", &site.Site{Engine: true}))
 	worker := cli.Command(s, grading.Worker, cli.Func(grading.Work))
 	worker.Hidden = true
 	root.AddCommand(command("version", &versionOptions{}), worker)
-	root.PersistentPreRunE = func(c *cobra.Command, args []string) error { return fenced(s, c, args) }
+	root.PersistentPreRunE = func(c *cobra.Command, args []string) error { return limits.Enforce(s, c, args) }
 	explain(root, "commands/ksim.txt")
 	root.AddCommand(newTopics()...)
 	strictHelp(root)
@@ -172,7 +180,7 @@ var values = sync.OnceValue(func() *strings.Replacer {
 		"{pods}", fmt.Sprint(validation.MaxPods),
 		"{commands}", strings.Join(program.Limits(), "\n"+strings.Repeat(" ", 37)), "{command list}", shell.CommandList(),
 		"{session}", child(fence.Limits{Time: grading.SessionTime, Memory: grading.SessionMemory}),
-		"{command}", child(commandLimits()),
+		"{command}", child(limits.ForCommand()),
 		"{themes}", strings.Join(scenario.Themes(), ", "), "{levels}", strings.Join(scenario.Levels(), ", "),
 		"{shards}", string(shards),
 		"{seed}", "random seed (default: the scenario's)",
@@ -213,73 +221,11 @@ func (o *versionOptions) Do(s *cli.Streams, _ []string) error {
 	return err
 }
 
-// commandLimits are what a command may use that reads files: so much memory, more for each processor, and at most three
-// quarters of what is installed.
-func commandLimits() fence.Limits {
-	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
-	if installed := fence.Installed(); installed > 0 {
-		memory = min(memory, installed/4*3)
-	}
-	return fence.Limits{Memory: memory, Time: 10 * time.Minute}
+type mergeOptions struct{ Output string }
+
+// Do tells what the shards of a command have found.
+func (o *mergeOptions) Do(s *cli.Streams, files []string) error {
+	return studies.Merge(newRootCmd(s), files, o.Output)
 }
 
-// fenced runs a command in a child process within limits if it reads files, which strangers may have written. Built-in
-// scenarios need none, grade has processes of its own, and a person at a prompt can end what takes too long.
-func fenced(s *cli.Streams, c *cobra.Command, args []string) error {
-	unfenced := []string{grading.Worker, "grade", "play", "serve", "test"}
-	if s.Stdout == nil || fence.Inside() || slices.Contains(unfenced, c.Name()) {
-		return nil
-	}
-	files := filesOf(s, c, args)
-	if len(files) == 0 {
-		return nil
-	}
-	limits := commandLimits()
-	if long(c) {
-		limits.Time = 0
-	}
-	child, err := fence.Start(os.Args[1:], limits, fence.Share)
-	if err != nil { // where there are no child processes, the command runs without limits
-		return nil
-	}
-	err = child.Wait()
-	var over *fence.OverError
-	if errors.As(err, &over) {
-		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
-			strings.Join(files, ", "), over)
-	}
-	if err != nil {
-		return cli.InternalError(err)
-	}
-	return cli.ExitStatus(child.Status())
-}
-
-// filesOf returns the files that a command line names, and standard input if it is a script.
-func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
-	if slices.Contains([]string{"shell", "drill", "learn"}, c.Name()) && !c.Flags().Changed("session") {
-		if s.InTerm {
-			return nil
-		}
-		files = append(files, cli.StandardInput)
-	}
-	words := slices.Clone(args)
-	for _, flag := range cli.Given(c) {
-		_, value, _ := strings.Cut(flag, "=")
-		words = append(words, value)
-	}
-	for _, word := range words {
-		file := cli.ScenarioIn(word)
-		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
-			files = append(files, file)
-		}
-	}
-	return files
-}
-
-// long reports whether a command is meant to take long: it repeats runs until somebody has seen enough.
-func long(c *cobra.Command) bool {
-	given := func(flag string) bool { return c.Flags().Changed(flag) }
-	is := func(name string) bool { return slices.Contains(strings.Fields(c.CommandPath()), name) }
-	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment"}, given) ||
-		slices.ContainsFunc([]string{"sweep", "merge", "shrink", "topology", "whatif"}, is)
-}
+func schema(s *cli.Streams, _ []string) error { return cli.WriteJSON(s.Out, scenario.Schema()) }

@@ -20,7 +20,7 @@ func TestTemplatesPassWithAndWithoutTheirOptionalParts(t *testing.T) {
 	part := regexp.MustCompile(`(?m)^\w.*\n( .*\n)*`)
 	for _, name := range []string{"my-scenario.yaml", "my-drill.yaml"} {
 		t.Run(name, func(t *testing.T) {
-			data, err := templates.ReadFile("templates/" + name)
+			data, err := os.ReadFile("../../internal/ui/authoring/templates/" + name)
 			require.NoError(t, err)
 			halves := heading.Split(string(data), 2)
 			require.Len(t, halves, 2)

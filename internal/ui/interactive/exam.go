@@ -1,4 +1,4 @@
-package main
+package interactive
 
 import (
 	"cmp"
@@ -17,14 +17,14 @@ import (
 type sitting struct {
 	*cli.Exam
 	began time.Time
-	typed *drill.Session  // up to now
-	file  string          // that has it; "": there is none
-	notes string          // why that file is not in the current folder; "": it is
-	ended []*drill.Result // one for each drill; nil: it was not begun, or the exam is sealed
+	typed *drill.Session  // the commands so far
+	file  string          // where they are saved; empty before the first save
+	notes string          // why the file is not in the current folder, if it is not
+	ended []*drill.Result // one per drill; nil if it was not started or the exam is sealed
 }
 
 // sit runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
-func (o *drillOptions) sit(s *cli.Streams, exam *cli.Exam) error {
+func (o *Drill) sit(s *cli.Streams, exam *cli.Exam) error {
 	if exam.Sealed() && o.Session != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
 	}
@@ -68,7 +68,7 @@ func (o *drillOptions) sit(s *cli.Streams, exam *cli.Exam) error {
 }
 
 // take runs drill i of the exam.
-func (at *sitting) take(i int, o *drillOptions, s, shown *cli.Streams, typed *drill.Session) error {
+func (at *sitting) take(i int, o *Drill, s, shown *cli.Streams, typed *drill.Session) error {
 	f, release, err := o.begin(s, shown, at.Inputs[i], typed)
 	if err != nil {
 		return err

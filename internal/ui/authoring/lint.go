@@ -1,0 +1,94 @@
+package authoring
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario/source"
+	"ksim/internal/ui/cli"
+)
+
+// Lint holds the options of `ksim lint`.
+type Lint struct {
+	Set    []string
+	Output cli.Choice
+}
+
+// linted is the output of `ksim lint -o json` for one file.
+type linted struct {
+	File     string           `json:"file"`
+	Valid    bool             `json:"valid"`
+	Problems []source.Problem `json:"problems"`
+	Warnings []source.Problem `json:"warnings"`
+}
+
+// Do reports the mistakes in files. Files with Kubernetes objects are checked together, because ksim run applies them
+// together.
+func (o *Lint) Do(s *cli.Streams, files []string) error {
+	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.HasObjects(file) })
+	var all []*linted
+	for _, file := range files {
+		l := &linted{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
+		exam, err := cli.ExamOf(file, false)
+		if exam != nil && len(o.Set) > 0 {
+			return fmt.Errorf("--set: %s is an exam, which has no parameters", file)
+		}
+		var loaded []cli.Input
+		together := slices.Contains(objects, file)
+		switch {
+		case err != nil:
+		case exam != nil:
+			loaded = exam.Inputs
+		case together:
+			loaded, err = cli.LoadMoments(objects, o.Set...)
+		default:
+			loaded, err = cli.LoadMoments([]string{file}, o.Set...)
+		}
+		err = l.record(loaded, err, together)
+		l.Valid = err == nil
+		all = append(all, l)
+		if o.Output == "json" {
+			continue
+		}
+		if err != nil {
+			fmt.Fprintln(s.Out, err)
+		} else if s.OutTerm && len(l.Warnings) == 0 {
+			fmt.Fprintf(s.Out, "%s is valid\n", file)
+		}
+		cli.Warn(s.Out, l.Warnings)
+	}
+	if o.Output == "json" {
+		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(all, func(l *linted) bool { return !l.Valid }) {
+		return cli.ExitStatus(cli.ExitUsage)
+	}
+	return nil
+}
+
+// record stores the problems and warnings from loading the file, and returns the part of err that concerns it. together
+// says that the file was loaded together with others.
+func (l *linted) record(loaded []cli.Input, err error, together bool) error {
+	var problems *source.Problems
+	if errors.As(err, &problems) && together {
+		err = problems.Of(l.File)
+	}
+	switch {
+	case errors.As(err, &problems):
+		l.Problems = problems.List()
+	case err != nil:
+		l.Problems = append(l.Problems, source.Problem{File: l.File, Line: 1, Column: 1,
+			Message: strings.TrimPrefix(err.Error(), l.File+": ")})
+	default:
+		for _, in := range loaded {
+			l.Warnings = append(l.Warnings, slices.DeleteFunc(in.Warnings, func(w source.Problem) bool {
+				return together && w.File != l.File
+			})...)
+		}
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+// Package authoring implements the commands for people who write scenarios: ksim new, show, lint and seal. The commands
+// that test a scenario with many runs, check and shrink, are in package studies.
+package authoring
+
+import (
+	"cmp"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"ksim/internal/host/files"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/cli"
+)
+
+//go:embed templates/*.yaml
+var templates embed.FS // never written to
+
+// New holds the options of `ksim new`.
+type New struct {
+	Drill  bool
+	Output string // the file to write; "-" means standard output
+}
+
+// Do writes a template for a new scenario with the name args[0].
+func (o *New) Do(s *cli.Streams, args []string) error {
+	name, path := args[0], o.Output
+	plain := strings.TrimSuffix(name, ".yaml")
+	if plain != name && scenario.ValidName(plain) {
+		return fmt.Errorf("%q: want the scenario's name, without .yaml: ksim new %s", name, plain)
+	}
+	if !scenario.ValidName(name) {
+		return fmt.Errorf("%q cannot be a scenario's name: want lower-case letters, digits and dashes, as in my-scenario",
+			name)
+	}
+	template, next := "my-scenario", "run"
+	if o.Drill {
+		template, next = "my-drill", "drill"
+	}
+	data, _ := templates.ReadFile("templates/" + template + ".yaml") // it is embedded
+	if path == "-" {
+		fmt.Fprint(cli.Exact(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
+		return nil
+	}
+	path = cmp.Or(path, name+".yaml")
+	text := strings.NewReplacer(template+".yaml", path, template, name).Replace(string(data))
+	err := files.New(path, []byte(text))
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s already exists; choose another name, or another file with -o", path)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %s", path, files.Reason(err))
+	}
+	fmt.Fprintf(s.Out, "%s is written. Try it:  ksim %s %s\n", path, next, path)
+	return nil
+}

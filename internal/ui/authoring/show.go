@@ -1,0 +1,53 @@
+package authoring
+
+import (
+	"fmt"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+// Show holds the options of `ksim show`.
+type Show struct {
+	Settings bool
+}
+
+// Do prints a scenario's file, or its settings.
+func (o *Show) Do(s *cli.Streams, args []string) error {
+	if o.Settings {
+		return showSettings(s, args[0])
+	}
+	name := cli.ScenarioIn(args[0])
+	from, err := cli.Find(name)
+	if err != nil {
+		return err
+	}
+	if from.Sealed {
+		return fmt.Errorf("%s is sealed for learners", name)
+	}
+	if name != args[0] {
+		s.Note("the file is shown as it was written; time, seed and parameters have no effect here")
+	}
+	_, err = cli.Exact(s.Out, s.OutTerm).Write(from.Data)
+	return err
+}
+
+// showSettings runs a scenario to find out which settings matter to it, and prints them.
+func showSettings(s *cli.Streams, word string) error {
+	work := cli.NewWork(s)
+	loaded, err := (&cli.Request{Trusting: true}).LoadPart(word)
+	if err != nil {
+		return err
+	}
+	in := loaded[0]
+	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true})
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	if err := in.CheckBegan(runs...); err != nil {
+		return err
+	}
+	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].DecisiveSettings()), s.Style("auto"))
+	return nil
+}

@@ -1,0 +1,176 @@
+// Package catalog implements the commands that show what is built into ksim: ksim list, ksim topology list and ksim
+// topology show. They simulate nothing.
+package catalog
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+	"ksim/internal/ui/cli"
+)
+
+// List holds the options of `ksim list`.
+type List struct {
+	Theme, Level, Output cli.Choice
+	Claim                string
+	All, Drills          bool
+}
+
+// section is a group of scenarios under a heading: a chapter of the course, or a theme.
+type section struct {
+	heading string
+	rows    []scenario.Summary
+}
+
+// Do lists the built-in scenarios.
+func (o *List) Do(s *cli.Streams, terms []string) error {
+	all, err := scenario.Summaries()
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	o.Claim = strings.ToUpper(o.Claim)
+	if err := checkClaim(o.Claim, all); err != nil {
+		return err
+	}
+	query := strings.Join(terms, " ")
+	rows := o.filter(all, query)
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, rows)
+	}
+	if len(rows) == 0 {
+		s.Note("no built-in scenario fits all of that%s", scenario.SuggestScenarios(query))
+		return nil
+	}
+
+	onlyCourse := !o.All && !o.Drills && query == "" && o.Theme == "" && o.Level == "" && o.Claim == ""
+	sections := byTheme(rows)
+	if onlyCourse {
+		sections = byChapter(rows)
+	}
+	if s.OutTerm {
+		width := s.Style("auto").Width
+		if s.Getenv("COLUMNS") == "" { // a table may be wider than a text
+			width = max(width, s.Width)
+		}
+		writeSections(layout.Page{Writer: s.Out, Width: width}, sections)
+	} else {
+		writeFields(s.Out, sections)
+	}
+	if onlyCourse {
+		s.Note("This is the course. ksim list --all shows all %d scenarios; ksim list etcd searches them.", len(all))
+	}
+	return nil
+}
+
+// checkClaim returns an error if a claim is given that no scenario has.
+func checkClaim(claim string, all []scenario.Summary) error {
+	var claims []string
+	for _, summary := range all {
+		claims = append(claims, summary.Claims...)
+	}
+	if claim == "" || slices.Contains(claims, claim) {
+		return nil
+	}
+	slices.Sort(claims)
+	return fmt.Errorf("--claim: no scenario has the claim %q%s; there are: %s", claim, source.Suggest(claim, claims),
+		strings.Join(slices.Compact(claims), ", "))
+}
+
+// filter returns the scenarios that match the flags and the search terms.
+func (o *List) filter(all []scenario.Summary, query string) []scenario.Summary {
+	rows := []scenario.Summary{}
+	for _, summary := range all {
+		switch {
+		case o.Theme != "" && summary.Theme != string(o.Theme):
+		case o.Level != "" && summary.Level != string(o.Level):
+		case o.Claim != "" && !slices.Contains(summary.Claims, o.Claim):
+		case o.Drills && !summary.Drill:
+		case summary.Matches(query):
+			rows = append(rows, summary)
+		}
+	}
+	return rows
+}
+
+// byTheme groups scenarios that are sorted by theme.
+func byTheme(rows []scenario.Summary) []section {
+	var sections []section
+	for i, row := range rows {
+		if i == 0 || row.Theme != rows[i-1].Theme {
+			sections = append(sections, section{heading: row.Theme})
+		}
+		last := &sections[len(sections)-1]
+		last.rows = append(last.rows, row)
+	}
+	return sections
+}
+
+// byChapter returns the scenarios of the guide's chapters, in the guide's order.
+func byChapter(all []scenario.Summary) []section {
+	var sections []section
+	for number, chapter := range scenario.Guide() {
+		next := section{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
+		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
+			i := slices.IndexFunc(all, func(s scenario.Summary) bool { return s.Name == name })
+			next.rows = append(next.rows, all[i])
+		}
+		sections = append(sections, next)
+	}
+	return sections
+}
+
+// writeFields writes the list for a program: a line of tab-separated fields for each scenario.
+func writeFields(w io.Writer, sections []section) {
+	for _, section := range sections {
+		for _, r := range section.rows {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.Claims, ","), r.Theme,
+				r.Minutes, strings.Join(also(r), ","))
+		}
+	}
+}
+
+// also returns the commands other than run that apply to the scenario.
+func also(r scenario.Summary) (commands []string) {
+	if r.Questions {
+		commands = append(commands, "learn")
+	}
+	if r.Drill {
+		commands = append(commands, "drill")
+	}
+	return commands
+}
+
+// writeSections writes the list for a person, with as many columns as leave room for the titles, and what to type next.
+func writeSections(page layout.Page, sections []section) {
+	table := [][]string{{"NAME", "LEVEL", "TIME", "ALSO", "CLAIMS", "TITLE"}}
+	var rows []scenario.Summary
+	for _, section := range sections {
+		table = append(table, make([]string, 6), []string{section.heading})
+		for _, r := range section.rows {
+			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes),
+				strings.Join(also(r), ", "), strings.Join(r.Claims, " "), r.Title})
+		}
+		rows = append(rows, section.rows...)
+	}
+	// A heuristic: a name takes 35 columns, the title needs 40 to fit on two lines, and other cells take about 12.
+	shown := min(1+max(page.Width-75, 0)/12, len(table[0])-1)
+	for i, row := range table {
+		if len(row) > 1 { // not a heading
+			table[i] = append(row[:shown:shown], row[len(row)-1])
+		}
+	}
+	page.Table(table)
+	fmt.Fprintln(page)
+	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Questions }); i >= 0 {
+		fmt.Fprintf(page, "To begin, with questions:  ksim learn %s\n", rows[i].Name)
+	}
+	if i := slices.IndexFunc(rows, func(r scenario.Summary) bool { return r.Drill }); i >= 0 {
+		fmt.Fprintf(page, "To repair a cluster:       ksim drill %s\n", rows[i].Name)
+	}
+	fmt.Fprintf(page, "To see only what happens:  ksim run %s\n", rows[0].Name)
+}

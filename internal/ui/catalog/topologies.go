@@ -1,0 +1,81 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/cli"
+)
+
+// TopologyList holds the options of `ksim topology list`.
+type TopologyList struct{ Output cli.Choice }
+
+// Do lists the built-in topologies.
+func (o *TopologyList) Do(s *cli.Streams, _ []string) error {
+	all, err := cli.Examined(scenario.TopologyNames())
+	if err != nil {
+		return err
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, all)
+	}
+	suffixes := scenario.BalancerSuffixes()
+	rows := [][]string{{"NAME", "MACHINES", "ETCD MEMBERS", "MAY FAIL", "THE API STOPS WITHOUT"}}
+	for _, t := range all {
+		fields := []string{t.Name, fmt.Sprint(len(t.Machines)), fmt.Sprint(t.Etcd.Members), fmt.Sprint(t.Etcd.MayFail),
+			strings.Join(t.SinglePoints(), ",")}
+		if !s.OutTerm {
+			fmt.Fprintln(s.Out, strings.Join(append(fields, t.Title), "\t"))
+		} else if !slices.ContainsFunc(suffixes, func(s [2]string) bool { return strings.HasSuffix(t.Name, s[0]) }) {
+			rows = append(rows, fields)
+		}
+	}
+	if s.OutTerm {
+		page := layout.Page{Writer: s.Out, Width: s.Style("auto").Width}
+		page.Table(rows)
+		fmt.Fprint(s.Out, "\nAll except single have one load balancer. A suffix gives any of them another kind:\n\n")
+		rows = [][]string{{"FOR EXAMPLE", "LOAD BALANCER"}}
+		for _, suffix := range suffixes {
+			rows = append(rows, []string{scenario.ExampleTopology + suffix[0], suffix[1]})
+		}
+		page.Table(rows)
+		fmt.Fprint(s.Out, "\nDraw one:  ksim topology show stacked-3\n")
+	}
+	return nil
+}
+
+// TopologyShow holds the options of `ksim topology show`.
+type TopologyShow struct {
+	File          []string
+	Output, Color cli.Choice
+}
+
+// Do draws the topologies that args and o.File name.
+func (o *TopologyShow) Do(s *cli.Streams, args []string) error {
+	args = slices.Concat(args, o.File)
+	if len(args) == 0 {
+		return errors.New("ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
+	}
+	all, err := cli.Examined(args)
+	if err != nil {
+		return err
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, all)
+	}
+	for i, t := range all {
+		if i > 0 {
+			fmt.Fprintln(s.Out)
+		}
+		story.TopologyText(s.Out, t, s.Style(o.Color))
+		fmt.Fprintf(s.Out, "\nSee what users lose then:\n  ksim run lose --set topology=%s --set fail=%s\n",
+			printable.Quoted(t.Name), t.Example())
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+// Package course implements ksim learn: lessons in the terminal UI, the marking of answers from a file, and the
+// progress file that schedules missed questions for repetition. The questions themselves are judged by
+// internal/teach/learn.
+package course
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/learn"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
+)
+
+// Learn holds the options of `ksim learn`.
+type Learn struct {
+	cli.Request
+	Answers       string // a file with answers to mark; "-" means standard input
+	Output, Color cli.Choice
+}
+
+// Do asks the questions in the terminal UI, or marks the answers in a file.
+func (o *Learn) Do(s *cli.Streams, args []string) error {
+	if len(args) == 0 && len(o.Set) > 0 {
+		return fmt.Errorf("--set: name the scenario to change, as in ksim learn node-failure --set %s",
+			strings.Join(o.Set, " --set "))
+	}
+	if len(args) > 0 {
+		moment, err := cli.MomentOf(args[0])
+		if err != nil {
+			return err
+		}
+		if o.isVariant(moment) {
+			return o.reportVariant(s, args[0])
+		}
+	}
+	if o.Answers == "" && s.InTerm && s.OutTerm && o.Output == "text" {
+		return New(s, o.Request, args...).run()
+	}
+	if o.Answers == "" && s.InTerm {
+		return errors.New("ksim learn asks on a terminal. Its output can go elsewhere only with --answers FILE.")
+	}
+	if len(args) == 0 {
+		return errors.New("ksim learn: want the scenario that the answers belong to")
+	}
+	return judgeAnswers(s, o, args[0])
+}
+
+// isVariant reports whether the user asks for a built-in scenario with changed settings.
+func (o *Learn) isVariant(moment cli.Moment) bool {
+	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.Word)
+}
+
+// reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
+// questions and their answers were written for the scenario's own settings.
+func (o *Learn) reportVariant(s *cli.Streams, word string) error {
+	run := &studies.Run{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
+	if err := run.Do(s, []string{word}); err != nil {
+		return err
+	}
+	s.Note("\nnote: no questions were asked or marked, because they are about the scenario's own settings:  "+
+		"ksim learn %s", cli.ScenarioIn(word))
+	return nil
+}
+
+// judgeAnswers marks the answers in a file or on standard input against what happens in the run.
+func judgeAnswers(s *cli.Streams, o *Learn, word string) error {
+	f, err := (&cli.Driver{Request: o.Request, Watched: true}).Play(word)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	questions, err := questionsOf(f, word)
+	if err != nil {
+		return err
+	}
+	name, text, err := s.ReadText(o.Answers)
+	if err != nil {
+		return err
+	}
+	replies, err := learn.ReadAll(learn.Questions(f.Scenario), name, string(text))
+	if err != nil {
+		return err
+	}
+	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].Run.Seed, Max: len(questions)}
+	for i := range questions {
+		q := &questions[i]
+		q.Answer = learn.Judge(q.Question, replies[i], q.Correct)
+		result.Questions = append(result.Questions, q.Answer)
+		if q.Answer.Right {
+			result.Score++
+		}
+	}
+	if o.Output == "json" {
+		return cli.WriteJSON(s.Out, result)
+	}
+	printAnswers(s.Out, questions, result, s.Style(o.Color))
+	return nil
+}
+
+// questionsOf returns the questions of a scenario. It is an error if there are none, or if the run does not answer one
+// of them.
+func questionsOf(f *session.Session, word string) ([]session.Question, error) {
+	questions, unfit := f.Questions()
+	word = printable.Quoted(word)
+	if len(unfit) > 0 {
+		return nil, cli.StatusErrorf(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unfit[0])
+	}
+	if len(questions) == 0 {
+		return nil, fmt.Errorf("%s has no questions; run it with ksim run %[1]s, or choose another one from ksim list",
+			word)
+	}
+	return questions, nil
+}
+
+// printAnswers prints the story of a run with the questions before their steps, and each answer after it was shown.
+func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
+	run, told, from := questions[0].Run, 0, time.Duration(0)
+	telling, about := story.NewTelling(w, story.Tell(run), style), *run
+	about.Title = "" // which may give the answers away
+	telling.Open(&about)
+	for i := 0; i <= len(questions); i++ {
+		now := run.Duration
+		if i < len(questions) {
+			now = questions[i].At
+		}
+		part := run.Until(max(now, time.Microsecond))
+		part.From, from = from, part.Duration
+		telling.Write(story.Tell(part))
+		for ; told < i && questions[told].Shown <= now; told++ {
+			fmt.Fprintln(w)
+			story.Markdown(w, style, questions[told].Ask+"\n\n"+questions[told].Verdict())
+			questions[told].Explain(w, style)
+		}
+		if i < len(questions) {
+			fmt.Fprintf(w, "\n  Question %d of %d\n", i+1, len(questions))
+			story.Markdown(w, style, questions[i].Ask+"\n\n"+questions[i].Allowed())
+		}
+	}
+	fmt.Fprintln(w)
+	story.Markdown(w, style, run.Lesson)
+	fmt.Fprintf(w, "You got %d of %d right.\n", result.Score, result.Max)
+}

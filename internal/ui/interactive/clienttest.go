@@ -1,0 +1,105 @@
+package interactive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+// Test holds the options of `ksim test`.
+type Test struct{ clientOptions }
+
+// Do runs a command against a fresh cluster, and then judges the scenario.
+func (o *Test) Do(s *cli.Streams, args []string) error {
+	dash := s.Command.ArgsLenAtDash()
+	if dash < 0 || dash > 1 || dash == len(args) {
+		return errors.New(
+			"ksim test wants at most one scenario, then --, then a command: ksim test node-failure -- go test ./...")
+	}
+	command := exec.Command(args[dash], args[dash+1:]...)
+	if command.Err != nil {
+		return fmt.Errorf("%s: no such program is on the PATH", args[dash])
+	}
+	f, server, err := o.listen(s, scenarioOr(args[:dash], "sandbox"), "", true)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	defer server.Close()
+	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
+	if s.Stdout != nil { // a pipe would hide the terminal, and keep ksim waiting for children that the command leaves
+		command.Stdout = os.Stdout
+	}
+	command.Env = append(os.Environ(), server.Folder.ForTests()...)
+	_, release := s.Keys.Take() // Ctrl-C ends the command, and ksim ends with it
+	defer release()
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
+	if !s.InTerm { // a terminal sends Ctrl-C to the command, too, and many programs skip their cleanup at a second one
+		signal.Notify(signals, os.Interrupt)
+	}
+	if err := command.Start(); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		err = command.Wait()
+		stop()
+	}()
+	go func() {
+		for sent := range signals {
+			_ = command.Process.Signal(sent) // it may have ended already
+		}
+	}()
+	server.Run(ctx, float64(o.Speed), nil)
+	server.Deliver()
+	if expired := server.Expired(); expired != nil {
+		s.Note("warning: %v", expired)
+		server.Close() // or the command would wait for its answers for ever
+	}
+	<-ctx.Done()
+	if err := o.save(s, f); err != nil {
+		return err
+	}
+	signal.Stop(signals)
+	release() // from here on, a signal ends ksim
+	var failed *exec.ExitError
+	if errors.As(err, &failed) {
+		return cli.ExitStatus(statusOf(failed))
+	}
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	if left := f.Coming(); len(left) > 0 {
+		s.Note("warning: the command ended at %s, before the step %q began", scenario.Clock(f.Now()), left[0].Name)
+	}
+	if !f.Scenario.Judged() {
+		s.Note("note: the scenario's expectations are for its own settings; --expect judges them all the same")
+	}
+	result := f.Conclude()
+	for _, e := range result.Expectations {
+		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
+	}
+	if result.Verdict == runner.Fail {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
+}
+
+// statusOf returns the exit status of a command as a shell reports it. After a signal, that is 128 plus the signal's
+// number.
+func statusOf(failed *exec.ExitError) int {
+	if status, known := failed.Sys().(syscall.WaitStatus); known && status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return failed.ExitCode()
+}

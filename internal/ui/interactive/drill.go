@@ -1,0 +1,113 @@
+package interactive
+
+import (
+	"fmt"
+	"os/signal"
+	"syscall"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/story"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/prompt"
+)
+
+// Drill holds the options of `ksim drill`.
+type Drill struct {
+	sessionOptions
+	Session string // a file to replay instead of asking the user
+}
+
+// Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
+func (o *Drill) Do(s *cli.Streams, args []string) error {
+	o.Learner, o.AsWritten = true, true
+	exam, err := cli.ExamOf(args[0], true)
+	if err != nil {
+		return err
+	}
+	if exam != nil {
+		return o.sit(s, exam)
+	}
+	loaded, err := o.LoadWhole(s, args...)
+	if err != nil {
+		return err
+	}
+	in := loaded[0]
+	if err := in.CheckDrill(); err != nil {
+		return err
+	}
+	s.WarnOfSettings(in.Scenario)
+	if in.Sealed() && o.Session != "" {
+		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", in.Word)
+	}
+	typed, err := o.readSession(s, o.Session, in)
+	if err != nil {
+		return err
+	}
+	shown := o.shown(s)
+	f, release, err := o.begin(s, shown, in, typed)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if o.Session == "" {
+		f.Keep()
+	}
+	release()
+	if in.Sealed() {
+		fmt.Fprintln(shown.Out, f.HandIn())
+		return nil
+	}
+	f.Examine()
+	f.Tell(shown.Out, shown.Style("auto"))
+	if o.Output == "json" {
+		if err := cli.WriteJSON(s.Out, f.Drill.Result); err != nil {
+			return err
+		}
+	}
+	if !f.Drill.Result.Passed {
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	return nil
+}
+
+// shown returns the streams for the dialogue with the learner. It goes to standard error if standard output is for a
+// program.
+func (o *Drill) shown(s *cli.Streams) *cli.Streams {
+	shown := *s
+	if o.Output != "text" {
+		shown.Out, shown.OutTerm = s.Err, s.ErrTerm
+	}
+	return &shown
+}
+
+// begin prints the task of a drill and runs the learner's commands: those in typed, or from the terminal if that is
+// nil. The caller must close the session, and call release once the commands are saved.
+func (o *Drill) begin(s, shown *cli.Streams, in cli.Input, typed *drill.Session) (f *session.Session,
+	release func(), err error) {
+	in.Moment.Drill = "drill"
+	f, err = o.open(in, typed)
+	if err != nil {
+		return nil, nil, err
+	}
+	story.Task(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
+	if wrong := f.Drill.Wrong; wrong != "" {
+		s.Note("warning: this drill does not start as it should: %s", wrong)
+	}
+	p := &prompt.Prompt{Streams: shown, Session: f}
+	if typed != nil {
+		p.Play(typed.Lines())
+		return f, func() {}, nil
+	}
+
+	// Neither Ctrl-C nor closing the terminal may end the program before the commands are saved.
+	_, release = s.Keys.Take()
+	signal.Ignore(syscall.SIGHUP)
+	s.Note("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
+	if err := p.Talk(); err != nil {
+		release()
+		f.Close()
+		return nil, nil, err
+	}
+	return f, release, nil
+}

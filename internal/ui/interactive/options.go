@@ -1,0 +1,65 @@
+// Package interactive implements the commands in which a person or a real client drives a cluster: ksim shell, drill,
+// play, serve and test. It connects a session (internal/live/session) to the prompt, the terminal UI or network ports.
+package interactive
+
+import (
+	"fmt"
+
+	"ksim/internal/live/session"
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// sessionOptions holds the options that ksim shell, drill and play have in common.
+type sessionOptions struct {
+	cli.Driver
+	Output cli.Choice
+}
+
+// scenarioOr returns the first argument, or the fallback if there are no arguments.
+func scenarioOr(args []string, fallback string) string {
+	if len(args) == 0 {
+		return fallback
+	}
+	return args[0]
+}
+
+// open starts a session. If typed is not nil and the scenario is not sealed, the cluster has the Kubernetes release in
+// which those commands were typed, unless the scenario names its own.
+func (o *sessionOptions) open(in cli.Input, typed *drill.Session) (*session.Session, error) {
+	if typed != nil && !in.Sealed() {
+		inRelease, err := typed.InItsRelease(in.Scenario)
+		if err != nil {
+			return nil, fmt.Errorf("%s cannot be played in the release of this session: %v", in.Word, err)
+		}
+		in.Scenario = inRelease
+	}
+	return o.Open(in)
+}
+
+// readSession reads commands from a file or from standard input. It returns nil if the user types them at a terminal.
+// The file's seed and student apply unless the command line names others.
+func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) (*drill.Session, error) {
+	if from == "" && s.InTerm && s.OutTerm {
+		return nil, nil
+	}
+	name, text, err := s.ReadText(from)
+	if err != nil {
+		return nil, err
+	}
+	typed, err := drill.Read(name, text)
+	if err != nil {
+		return nil, err
+	}
+	err = typed.For(in.Scenario)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %v", name, err)
+	}
+	if other := typed.OtherKsim(session.SavedBy()); other != "" {
+		s.Note("warning: %s was %s", name, session.Differs(other))
+	}
+	if o.Seed == nil && in.Moment.OwnSeed == nil && o.Student == "" {
+		o.Seed, o.Student = typed.Seed, typed.Student
+	}
+	return typed, nil
+}

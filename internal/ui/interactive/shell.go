@@ -1,0 +1,79 @@
+package interactive
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/report/story"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/prompt"
+)
+
+// Shell holds the options of `ksim shell`.
+type Shell struct {
+	sessionOptions
+	At               *time.Duration // nil: the scenario's start
+	Transcript, Save cli.File
+}
+
+// Do opens the prompt of a cluster, or runs a script there.
+func (o *Shell) Do(s *cli.Streams, args []string) error {
+	in, err := o.LoadOne(scenarioOr(args, "sandbox"))
+	if err != nil {
+		return err
+	}
+	if err := o.Save.Check([]cli.Input{in}); err != nil {
+		return err
+	}
+	if err := o.Transcript.Check([]cli.Input{in}); err != nil {
+		return err
+	}
+	s.WarnOfLeftOut(in.Scenario)
+	s.WarnOfSettings(in.Scenario)
+	typed, err := o.readSession(s, "", in)
+	if err != nil {
+		return err
+	}
+	in.Moment.Script = typed != nil
+	in.Moment.At = ptr.Deref(o.At, in.Moment.At)
+	f, err := o.open(in, typed)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	p := &prompt.Prompt{Streams: s, Session: f}
+	if o.Transcript.Path != "" {
+		file, err := os.Create(o.Transcript.Path)
+		if err != nil {
+			return fmt.Errorf("--transcript: %v", err)
+		}
+		defer file.Close()
+		p.Transcript = file
+	}
+	status := 0
+	if typed == nil {
+		s.Note("%s", story.Describe(in.Spec))
+		s.Note("The cluster is ready. Type help for what to try first; Ctrl-D leaves.")
+		if err := p.Talk(); err != nil {
+			return err
+		}
+	} else {
+		status = p.Play(typed.Lines())
+	}
+	if o.Save.Path != "" {
+		err := f.SaveOver(o.Save.Path)
+		if err != nil {
+			return fmt.Errorf("--save: %v", err)
+		}
+		if in.Dump != nil { // it needs other files, too
+			s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
+		}
+	}
+	if status != cli.ExitOK {
+		return cli.ExitStatus(status)
+	}
+	return nil
+}

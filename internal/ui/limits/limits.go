@@ -1,0 +1,92 @@
+// Package limits decides which commands run in a child process with limits on memory and processor time (see ksim help
+// limits). The limits themselves are applied by internal/host/fence.
+package limits
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ksim/internal/host/fence"
+	"ksim/internal/teach/grading"
+	"ksim/internal/ui/cli"
+)
+
+// ForCommand returns the limits of a command that reads files. It may use 1 GiB of memory plus 512 MiB per processor,
+// but at most three quarters of the installed memory.
+func ForCommand() fence.Limits {
+	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
+	if installed := fence.Installed(); installed > 0 {
+		memory = min(memory, installed/4*3)
+	}
+	return fence.Limits{Memory: memory, Time: 10 * time.Minute}
+}
+
+// Enforce runs the command in a child process with resource limits if it reads files, because those may be untrusted.
+// It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
+// again in this process. It returns nil if the command is to run here.
+func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
+	// grade limits its own workers, and the others run for as long as the user wants.
+	unlimited := []string{grading.Worker, "grade", "play", "serve", "test"}
+	if s.Stdout == nil || fence.Inside() || slices.Contains(unlimited, c.Name()) {
+		return nil
+	}
+	files := filesOf(s, c, args)
+	if len(files) == 0 {
+		return nil
+	}
+	limits := ForCommand()
+	if isLongRunning(c) {
+		limits.Time = 0
+	}
+	child, err := fence.Start(os.Args[1:], limits, fence.Share)
+	if err != nil { // where there are no child processes, the command runs without limits
+		return nil
+	}
+	err = child.Wait()
+	var over *fence.OverError
+	if errors.As(err, &over) {
+		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
+			strings.Join(files, ", "), over)
+	}
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	return cli.ExitStatus(child.Status())
+}
+
+// filesOf returns the files that a command line names, and standard input if it is a script.
+func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
+	if slices.Contains([]string{"shell", "drill", "learn"}, c.Name()) && !c.Flags().Changed("session") {
+		if s.InTerm {
+			return nil
+		}
+		files = append(files, cli.StandardInput)
+	}
+	words := slices.Clone(args)
+	for _, flag := range cli.Given(c) {
+		_, value, _ := strings.Cut(flag, "=")
+		words = append(words, value)
+	}
+	for _, word := range words {
+		file := cli.ScenarioIn(word)
+		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// isLongRunning reports whether a command repeats runs and is therefore expected to take long.
+func isLongRunning(c *cobra.Command) bool {
+	given := func(flag string) bool { return c.Flags().Changed(flag) }
+	is := func(name string) bool { return slices.Contains(strings.Fields(c.CommandPath()), name) }
+	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment"}, given) ||
+		slices.ContainsFunc([]string{"sweep", "merge", "shrink", "topology", "whatif"}, is)
+}
