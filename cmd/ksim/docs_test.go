@@ -27,7 +27,7 @@ var commandLine = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(?:`|^ *[$] )k
 func TestDocumentedCommandsExist(t *testing.T) {
 	for document, text := range documents(t) {
 		for _, line := range commandsIn(text) {
-			root := newRootCmd(quiet())
+			root := newRootCommand(quiet())
 			root.InitDefaultHelpCmd()
 			root.InitDefaultCompletionCmd()
 			command, rest, err := root.Find(wordsOf(line))
@@ -168,7 +168,7 @@ traffic: [{name: shop, service: shop, every: 1s}]
 duration: 2m
 expect:
 `
-	help, err := pages.ReadFile("topics/conditions.txt")
+	help, err := topics.ReadFile("topics/conditions.txt")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(help)) {
 		if example, is := strings.CutPrefix(strings.TrimRight(line, "\n"), "  "); is && !strings.HasPrefix(example, "#") {

@@ -30,10 +30,10 @@ func TestMomentsAreReadAsTheyAreWritten(t *testing.T) {
 
 func TestMomentsAreCompleted(t *testing.T) {
 	run := &cobra.Command{Use: "run <scenario>..."}
-	times, _ := complete(run, nil, "node-failure@")
+	times, _ := CompleteArgs(run, nil, "node-failure@")
 	assert.Contains(t, times, "node-failure@1:00\tworker-1 loses power")
-	params, _ := complete(run, nil, "node-failure@1:00?seed=3&")
+	params, _ := CompleteArgs(run, nil, "node-failure@1:00?seed=3&")
 	assert.Contains(t, params, "node-failure@1:00?seed=3&outage=\t7m if it is not set")
-	none, _ := complete(run, nil, "nix@")
+	none, _ := CompleteArgs(run, nil, "nix@")
 	assert.Empty(t, none)
 }

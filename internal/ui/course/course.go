@@ -46,7 +46,8 @@ func (c *Course) showLessons() error {
 	if err != nil {
 		return err
 	}
-	if err := interactive.ShowOnTerminal(c.Streams, c.Session, &cockpit.Reader{Questions: questions, Course: c}); err != nil {
+	reader := &cockpit.Reader{Questions: questions, Course: c}
+	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
 		return err
 	}
 	return c.err

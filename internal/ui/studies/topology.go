@@ -31,8 +31,11 @@ type Topologies struct {
 	saw func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
 }
 
-// NewTopologies returns the defaults.
-func NewTopologies() *Topologies { return &Topologies{Failures: 2, Budget: 30 * time.Second} }
+// The defaults of --failures and --budget.
+const (
+	DefaultFailures = 2
+	DefaultBudget   = 30 * time.Second
+)
 
 // maxFailures is the largest value of --failures. chosen: four failures stop the largest topology, with seven etcd
 // members. Each takes about five times as many runs as the one before.
@@ -112,17 +115,17 @@ func (o *Topologies) compare(s *cli.Streams, words []string,
 
 // command returns the command that gives the same numbers.
 func (o *Topologies) command(words []string) string {
-	args, usual := append([]string{"topology", "compare"}, words...), NewTopologies()
+	args := append([]string{"topology", "compare"}, words...)
 	for _, set := range o.Set {
 		args = append(args, "--set", set)
 	}
 	if o.Rates != "" {
 		args = append(args, "--rates", o.Rates)
 	}
-	if o.Failures != usual.Failures {
+	if o.Failures != DefaultFailures {
 		args = append(args, "--failures", fmt.Sprint(o.Failures))
 	}
-	if o.Budget != usual.Budget {
+	if o.Budget != DefaultBudget {
 		args = append(args, "--budget", o.Budget.String())
 	}
 	if o.Every {

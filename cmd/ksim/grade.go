@@ -1,6 +1,18 @@
-Grade the drills that learners have handed in
+package main
 
-Play the saved sessions of a drill again, and grade them. ksim takes all files
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/teach/grading"
+	"ksim/internal/ui/cli"
+)
+
+func newGradeCommand(s *cli.Streams) *cobra.Command {
+	o := &grading.Request{}
+	cmd := &cobra.Command{
+		Use:   "grade <scenario> <file|folder>...",
+		Short: "Grade the drills that learners have handed in",
+		Long: `Play the saved sessions of a drill again, and grade them. ksim takes all files
 in a folder and its subfolders. docs/instructors.md explains the whole way, from
 a drill to the grades.
 
@@ -24,19 +36,32 @@ the exam gives it.
 
 Besides a table there are csv, json and junit, a web page for the teacher
 (html), and the result files of three platforms: gradescope, prairielearn and
-classroom50.
-
-Examples:
-  # All files in a folder
+classroom50.`,
+		Example: `  # All files in a folder
   $ ksim grade drain-budget submissions/
   # A web page about the class
   $ ksim grade drain-budget submissions/ --class class.csv -o html > class.html
   # For a spreadsheet, each with three different endings
   $ ksim grade drain-budget submissions/ --seeds 3 -o csv
   # In an autograder of Gradescope
-  $ ksim grade drain-budget /autograder/submission/ann.yaml -o gradescope
+  $ ksim grade drain-budget /autograder/submission/ann.yaml -o gradescope`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Class, "class", "", "class list, a CSV `file` with a heading: id, name, email, section")
+	cli.CountVar(flags, &o.Seeds, "seeds", 1, "play each session this often; the lowest score counts")
+	addOutputFlag(cmd, &o.Output, "table", "csv", "json", "junit", "html", "gradescope", "prairielearn", "classroom50")
+	return cmd
+}
 
-Flags:
-      --class   class list, a CSV `file` with a heading: id, name, email, section
-  -o, --output  format: table, csv, json, junit, html, gradescope, prairielearn, classroom50
-      --seeds   play each session this often; the lowest score counts
+// newGradeWorkerCommand returns the hidden command that ksim grade starts for each session.
+func newGradeWorkerCommand(s *cli.Streams) *cobra.Command {
+	return &cobra.Command{
+		Use:    grading.Worker,
+		Hidden: true,
+		Args:   cli.CheckArgs,
+		RunE:   cli.RunE(s, grading.Work),
+	}
+}

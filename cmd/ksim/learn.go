@@ -1,6 +1,18 @@
-The course: say what will happen, and see whether it does
+package main
 
-The course, on the screen of ksim play. Each lesson is a scenario with
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/course"
+)
+
+func newLearnCommand(s *cli.Streams) *cobra.Command {
+	o := &course.Learn{}
+	cmd := &cobra.Command{
+		Use:   "learn [scenario]",
+		Short: "The course: say what will happen, and see whether it does",
+		Long: `The course, on the screen of ksim play. Each lesson is a scenario with
 questions: you say what will happen, watch it, and see the right answer with its
 causes. Before you answer, you can look around in the cluster. After the lessons
 of a chapter comes a drill, in which you repair a cluster yourself. The chapters
@@ -19,19 +31,22 @@ line in the order of the questions: the number of a choice, or a time, such as
 Wrong answers do not change the exit status.
 
 The questions of a built-in scenario are about its own settings. With --set,
-none are asked: ksim shows what differs instead, as ksim run does.
-
-Examples:
-  # Begin or continue the course
+none are asked: ksim shows what differs instead, as ksim run does.`,
+		Example: `  # Begin or continue the course
   $ ksim learn
   # Learn about a worker that dies
   $ ksim learn node-failure
   # Check answers from a file, for a program to read
-  $ ksim learn node-failure --answers mine.txt -o json
-
-Flags:
-      --answers  take the answers from this `file`, one a line; -: from standard input
-      --color    colour: auto, always, never
-  -o, --output   format: text, json
-      --seed     {seed}
-      --set      {set}
+  $ ksim learn node-failure --answers mine.txt -o json`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Answers, "answers", "", "take the answers from this `file`, one a line; -: from standard input")
+	addColorFlag(cmd, &o.Color)
+	addOutputFlag(cmd, &o.Output, "text", "json")
+	addSeedFlag(cmd, &o.Seed)
+	addSetFlag(cmd, &o.Set)
+	return cmd
+}

@@ -1,6 +1,18 @@
-Watch a cluster on one screen, break it, and go back
+package main
 
-Watch a whole cluster on one screen. Play and pause time, break something, go
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/interactive"
+)
+
+func newPlayCommand(s *cli.Streams) *cobra.Command {
+	o := &interactive.Play{}
+	cmd := &cobra.Command{
+		Use:   "play [scenario]",
+		Short: "Watch a cluster on one screen, break it, and go back",
+		Long: `Watch a whole cluster on one screen. Play and pause time, break something, go
 back, and try something else. Each key that changes the cluster types a command
 and shows it, so that you learn the commands. Press ? for the keys.
 
@@ -21,10 +33,8 @@ passes only for clients that wait. u also takes back what a client has changed.
 
 With --print, ksim play prints the screen at that moment and ends. It needs no
 terminal then, so you can use it for slides, documents and tests. With -o json,
-it prints what the screen says as data.
-
-Examples:
-  # Something to break
+it prints what the screen says as data.`,
+		Example: `  # Something to break
   $ ksim play
   # A scenario
   $ ksim play node-failure
@@ -35,14 +45,19 @@ Examples:
   # A moment that a friend has sent you
   $ ksim play 'quorum-loss@1:50?seed=3'
   # The same moment as text, for a slide
-  $ ksim play 'quorum-loss@1:50?seed=3' --print --size 100x30
-
-Flags:
-      --dir      with --listen: write kubeconfig and etcd's certificates into this `folder`
-      --listen   open ports for real clients
-  -o, --output   format: text, json
-      --print    print one screen as text and end; no terminal is needed
-      --seed     {seed}
-      --set      {set}
-      --size     `COLUMNSxLINES` of the screen for --print
-      --student  `ID` of a student, which gives the seed of a drill
+  $ ksim play 'quorum-loss@1:50?seed=3' --print --size 100x30`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Dir, "dir", "", "with --listen: write kubeconfig and etcd's certificates into this `folder`")
+	flags.BoolVar(&o.Listen, "listen", false, "open ports for real clients")
+	flags.BoolVar(&o.Print, "print", false, "print one screen as text and end; no terminal is needed")
+	flags.StringVar(&o.Size, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")
+	flags.StringVar(&o.Student, "student", "", "`ID` of a student, which gives the seed of a drill")
+	addOutputFlag(cmd, &o.Output, "text", "json")
+	addSeedFlag(cmd, &o.Seed)
+	addSetFlag(cmd, &o.Set)
+	return cmd
+}

@@ -1,6 +1,18 @@
-Repair a cluster at a prompt, and get a grade
+package main
 
-Something has happened to a cluster, or is about to happen, and you get a task.
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/interactive"
+)
+
+func newDrillCommand(s *cli.Streams) *cobra.Command {
+	o := &interactive.Drill{}
+	cmd := &cobra.Command{
+		Use:   "drill <scenario>",
+		Short: "Repair a cluster at a prompt, and get a grade",
+		Long: `Something has happened to a cluster, or is about to happen, and you get a task.
 Type what you would type in real life: kubectl, ssh, systemctl and everything
 else that works in ksim shell (see ksim help commands). Of the faults, only
 those that switch machines on and off work here: fault start, crash and reboot.
@@ -21,20 +33,23 @@ ksim play shows the same drill on one screen, where you can go back and try
 again.
 
 An exam is a file that names several drills. You do them one after the other, and
-"done" takes you to the next. All that you type is saved in one file.
-
-Examples:
-  # A first drill
+"done" takes you to the next. All that you type is saved in one file.`,
+		Example: `  # A first drill
   $ ksim drill node-repair
   # The same task with other machines
   $ ksim drill node-repair --seed 2
   # As a student: the ID gives the seed and the name of the file
   $ ksim drill node-repair --student ann
   # Play a saved session again, or a script
-  $ ksim drill node-repair --session ann.yaml
-
-Flags:
-  -o, --output   format: text, json
-      --seed     {seed}
-      --session  play this `file`, a saved session or a script, instead of a person
-      --student  `ID` of a student, which gives the seed
+  $ ksim drill node-repair --session ann.yaml`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Session, "session", "", "play this `file`, a saved session or a script, instead of a person")
+	flags.StringVar(&o.Student, "student", "", "`ID` of a student, which gives the seed")
+	addOutputFlag(cmd, &o.Output, "text", "json")
+	addSeedFlag(cmd, &o.Seed)
+	return cmd
+}

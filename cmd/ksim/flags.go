@@ -1,0 +1,48 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
+)
+
+// This file declares the flags that several commands have in common.
+
+// addOutputFlag adds --output. The first format is the default.
+func addOutputFlag(cmd *cobra.Command, p *cli.Choice, formats ...string) {
+	cli.ChoiceVarP(cmd, p, "output", "o", formats[0], formats, "format")
+}
+
+func addColorFlag(cmd *cobra.Command, p *cli.Choice) {
+	cli.ChoiceVarP(cmd, p, "color", "", "auto", []string{"auto", "always", "never"}, "colour")
+}
+
+func addSeedFlag(cmd *cobra.Command, p **uint64) {
+	cli.SeedVar(cmd.Flags(), p, "seed", "random seed (default: the scenario's)")
+}
+
+func addSetFlag(cmd *cobra.Command, p *[]string) {
+	cmd.Flags().StringArrayVar(p, "set", nil,
+		"change a setting, as `name=value` (see ksim help settings); may be repeated")
+}
+
+func addExpectFlag(cmd *cobra.Command, p *bool) {
+	cmd.Flags().BoolVar(p, "expect", false, "judge the expectations of a built-in scenario even if --set changes it")
+}
+
+func addSpeedFlag(cmd *cobra.Command, p *cli.Speed) {
+	*p = 1
+	cmd.Flags().Var(p, "speed",
+		"how fast time passes: 1 is real time; at 0 it passes only while a client or a command waits")
+}
+
+// addShardFlags adds the flags that spread a command's runs over several machines.
+func addShardFlags(cmd *cobra.Command, o *studies.Shards) {
+	flags := cmd.Flags()
+	flags.StringVar(&o.Shard, "shard", "", "`i/n`: do only this part of the runs, and write JSON lines for ksim merge")
+	flags.StringVar(&o.Results, "results", "", "`file` for the lines of --shard; an interrupted shard continues there")
+	cli.CountVar(flags, &o.KubernetesJob, "kubernetes-job", 0,
+		"print the manifest of a Job that does all shards, in this `number` of pods")
+	flags.StringVar(&o.Image, "image", "", "container image with the program ksim, for --kubernetes-job (default: ksim)")
+}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
+)
+
+func newRunCommand(s *cli.Streams) *cobra.Command {
+	o := &studies.Run{}
+	cmd := &cobra.Command{
+		Use:   "run <scenario>...",
+		Short: "Run scenarios and report what happened",
+		Long: `Run scenarios and report what happened: when, to which part of the cluster, and
+which setting decided it. At the end, the report says which expectations of the
+scenario held. Name a built-in scenario (see ksim list) or your own file. You
+can add a time, a seed and parameters to the name (see ksim help moments).
+
+With --set, the report ends with what differs from the unchanged scenario. A
+built-in scenario is then not judged (see ksim help settings).
+
+You can also run files with Kubernetes objects, without a scenario: ksim applies
+them together to a cluster with two workers and reports whether their pods come
+up.
+
+With -o film, ksim prints what the web page of a run shows, as JSON: machines,
+pods, leaders, waits, requests and the story, each with its times in seconds.
+
+With --experiment, ksim writes the scenario's steps for a real cluster instead,
+with the timeline that it expects there (see ksim verify --help). The tolerances
+come from 50 runs; --runs changes that number.
+
+All files are checked before anything runs. The same scenario, seed and version
+of ksim always give the same trace.`,
+		Example: `  # A worker dies: watch its pods being replaced
+  $ ksim run node-failure
+  # What if I had five masters?
+  $ ksim run quorum-loss --set controlPlanes=5
+  # How much does the result depend on the seed?
+  $ ksim run node-failure --runs 50
+  # Does a manifest come up?
+  $ ksim run deployment.yaml service.yaml
+  # Your own scenario, for a program to read
+  $ ksim run mine.yaml -o json
+  # A page to share, with the timeline drawn
+  $ ksim run quorum-loss --html quorum-loss.html
+  # The same failure for a real cluster
+  $ ksim run node-failure --experiment shell > node-failure.sh`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	cli.ChoiceVarP(cmd, &o.Experiment, "experiment", "", "", []string{"shell"},
+		"write the steps for a real cluster, in this `format`")
+	cli.FileVarP(flags, &o.HTML, "html", "",
+		"also write a web page to this `file`: timeline, story, the cluster at any moment")
+	cli.FileVarP(flags, &o.JUnit, "junit", "", "also write JUnit XML to this `file`")
+	cli.CountVar(flags, &o.Runs, "runs", 1, "run with this many seeds, one after another, and report the spread")
+	cli.TimeVar(flags, &o.Until, "until", "end at this virtual time at the latest")
+	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event, and the full output of all commands")
+	addColorFlag(cmd, &o.Color)
+	addExpectFlag(cmd, &o.Expect)
+	addOutputFlag(cmd, &o.Output, "text", "json", "jsonl", "yaml", "film")
+	addSeedFlag(cmd, &o.Seed)
+	addSetFlag(cmd, &o.Set)
+	return cmd
+}

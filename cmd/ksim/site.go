@@ -1,0 +1,42 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/site"
+)
+
+func newSiteCommand(s *cli.Streams) *cobra.Command {
+	o := &site.Site{}
+	cmd := &cobra.Command{
+		Use:   "site [folder] [scenario|folder]...",
+		Short: "Write a web site of scenarios",
+		Long: `Write a web site: a cluster that readers can break in their browser, a lesson for
+every scenario with questions, a drill for every one with a task, and a page for
+every scenario, with its timeline, its story and the cluster at any moment.
+Any web server can serve the folder, and the pages also work from a disk. They
+load nothing from other sites.
+
+On a web server, the pages can also run ksim itself: the cockpit of ksim play, for
+any scenario and any moment. It comes with a release. From source, ksim builds it
+with Go; the first time, this takes a few minutes.
+
+The site has all built-in scenarios, or those that you name: your own files, all
+scenario files of a folder, or the drills of an exam.`,
+		Example: `  # Look at the site in your browser
+  $ ksim site --open
+  # Write it to a folder
+  $ ksim site public
+  # A site of your own scenarios
+  $ ksim site public scenarios/`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Base, "base", "", "`address` of the site, for search engines: https://example.org/ksim/")
+	flags.BoolVar(&o.Engine, "engine", true, "pages can run ksim itself")
+	flags.BoolVar(&o.Open, "open", false, "show the site in your browser; only this computer can see it")
+	return cmd
+}

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
+)
+
+func newWhatifCommand(s *cli.Streams) *cobra.Command {
+	o := &studies.Whatif{}
+	cmd := &cobra.Command{
+		Use:   "whatif",
+		Short: "Show what your own cluster loses when a node or a zone fails",
+		Long: `Read the objects of your own cluster from a file that kubectl has printed, and
+build a copy. Then let each node, zone and control plane node fail, and drain
+each node, each time in a separate run. The worst results come first. ksim does
+not connect to the real cluster, and needs no Secrets. docs/whatif.md explains
+the output.
+
+The table CAPACITY has a row for each zone and for each loss that you name. It
+shows what is left of the nodes, how many more nodes the lost pods need, and
+which rules and budgets are in the way even then. ksim finds that number by
+playing the loss again with more nodes. A cluster with fewer than two zones has
+a row for the fullest node of each pool.
+
+--maintenance plans an order in which to drain and upgrade the nodes, plays the
+whole plan in one run, and shows when one more failure would hurt.
+
+--require takes a condition in CEL over lost, drained, workloads,
+blockedDrains and capacity, with the fields that -o json prints. The exit status
+is 1 if any loss or drain violates it.`,
+		Example: `  # Save the objects of your cluster in a file
+  $ kubectl get nodes,pods,deployments,replicasets,statefulsets,daemonsets,services,poddisruptionbudgets,configmaps,namespaces,pvc,pv -A -o yaml > cluster.yaml
+  # What does each loss do?
+  $ ksim whatif -f cluster.yaml
+  # What does the loss of one zone do?
+  $ ksim whatif -f cluster.yaml --lose zone/a
+  # Would two more nodes like worker-1, in zone b, be enough?
+  $ ksim whatif -f cluster.yaml --lose zone/a --add worker-1@b:2
+  # In which order can the nodes be upgraded?
+  $ ksim whatif -f cluster.yaml --maintenance
+  # In a pipeline: fail if a workload may have no pod for a minute
+  $ ksim whatif -f cluster.yaml --require 'workloads.all(w, w.down < 60)'
+  # In a pipeline: fail if the cluster needs more nodes to survive a zone's loss
+  $ ksim whatif -f cluster.yaml --require 'capacity.moreNodes == 0'`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&o.Add, "add", nil, "add copies of a node first: NODE[@ZONE][:COUNT]")
+	flags.StringArrayVar(&o.Drain, "drain", nil, "drain only this: node/NAME")
+	flags.StringArrayVarP(&o.Filename, "filename", "f", nil,
+		"file, folder, archive or etcd snapshot with the cluster; - is standard input")
+	flags.DurationVar(&o.For, "for", studies.LookFor,
+		"how long to run after each loss; with --maintenance, how long each upgrade takes")
+	flags.StringArrayVar(&o.Lose, "lose", nil, "lose only this: node/NAME, zone/NAME or control-plane/NAME")
+	flags.BoolVar(&o.Maintenance, "maintenance", false, "plan an order of drains and upgrades, and play it")
+	flags.StringArrayVar(&o.Require, "require", nil, "condition in CEL that must hold for every loss and drain")
+	cli.FileVarP(flags, &o.Save, "save", "", "also write the plan of --maintenance to this file, as a scenario")
+	addOutputFlag(cmd, &o.Output, "table", "json")
+	addShardFlags(cmd, &o.Shards)
+	return cmd
+}

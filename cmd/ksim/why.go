@@ -1,0 +1,41 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/studies"
+)
+
+func newWhyCommand(s *cli.Streams) *cobra.Command {
+	o := &studies.Why{}
+	cmd := &cobra.Command{
+		Use:   "why <scenario> <object>",
+		Short: "Explain why something happened to an object",
+		Long: `Run a scenario and explain the last event of an object, or the last one before
+--at. The answer goes back from each effect to its cause, to the command that
+started it all. Each wait is shown with its length and the setting that decided
+it. If the object is still waiting for something, that comes first. If it has
+recovered, the answer also explains the failure.
+
+Objects are named as in the report: pod/default/web-1, node/worker-1,
+machine/cp-1. A shorter name (pod/web-1, web-1, or the beginning of a name) is
+enough if only one object matches. kubectl's short names of kinds work, too:
+po/web-1, pdb/web.`,
+		Example: `  # Why was that pod deleted?
+  $ ksim why node-failure pod/default/lonely
+  # What had happened to the node after three minutes?
+  $ ksim why node-failure node/worker-1 --at 3m`,
+		Args:              cli.CheckArgs,
+		ValidArgsFunction: cli.CompleteArgs,
+		RunE:              cli.RunE(s, o.Do),
+	}
+	flags := cmd.Flags()
+	cli.TimeVar(flags, &o.At, "at", "the last event up to this virtual time (default: the end)")
+	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event of the chain, also routine ones")
+	addColorFlag(cmd, &o.Color)
+	addOutputFlag(cmd, &o.Output, "text", "json")
+	addSeedFlag(cmd, &o.Seed)
+	addSetFlag(cmd, &o.Set)
+	return cmd
+}

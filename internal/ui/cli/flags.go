@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ksim/internal/scenario"
+)
+
+// checkedValue is a pflag.Value that validates its text with a function.
+type checkedValue struct {
+	text     string
+	typeName string
+	parse    func(text string) error
+}
+
+func (v *checkedValue) String() string { return v.text }
+
+func (v *checkedValue) Type() string { return v.typeName }
+
+func (v *checkedValue) Set(text string) error {
+	v.text = text
+	return v.parse(text)
+}
+
+// Choice is the value of a flag that accepts one of a fixed set of words.
+type Choice string
+
+// ChoiceVarP declares a flag that accepts only the allowed words. They are appended to the usage and offered as shell
+// completions. value is the default, and may be empty.
+func ChoiceVarP(c *cobra.Command, p *Choice, name, shorthand, value string, allowed []string, usage string) {
+	*p = Choice(value)
+	list := strings.Join(allowed, ", ")
+	parse := func(text string) error {
+		if !slices.Contains(allowed, text) {
+			return fmt.Errorf("--%s: unknown value %q (allowed: %s)", name, text, list)
+		}
+		*p = Choice(text)
+		return nil
+	}
+	c.Flags().VarP(&checkedValue{text: value, typeName: "string", parse: parse}, name, shorthand, usage+": "+list)
+	// Registering fails only for a flag that is missing or registered twice.
+	_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// CountVar declares an int flag that rejects numbers below 1. value is the default, and may be 0.
+func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string) {
+	*p = value
+	parse := func(text string) error {
+		n, err := strconv.ParseInt(text, 0, 0)
+		if err != nil {
+			return err
+		}
+		if n < 1 {
+			return fmt.Errorf("--%s: %d, want at least 1", name, n)
+		}
+		*p = int(n)
+		return nil
+	}
+	flags.Var(&checkedValue{text: strconv.Itoa(value), typeName: "int", parse: parse}, name, usage)
+}
+
+// TimeVar declares a flag for a virtual time from 0 to scenario.MaxLength. *p stays nil if the flag is not given.
+func TimeVar(flags *pflag.FlagSet, p **time.Duration, name, usage string) {
+	parse := func(text string) error {
+		t, err := time.ParseDuration(text)
+		if err != nil {
+			return err
+		}
+		if t < 0 || t > scenario.MaxLength {
+			return fmt.Errorf("--%s: %s, want a time from 0s to %s", name, text, scenario.Duration(scenario.MaxLength))
+		}
+		*p = &t
+		return nil
+	}
+	flags.Var(&checkedValue{typeName: "duration", parse: parse}, name, usage)
+}
+
+// SeedVar declares a flag for a random seed. *p stays nil if the flag is not given.
+func SeedVar(flags *pflag.FlagSet, p **uint64, name, usage string) {
+	parse := func(text string) error {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return err
+		}
+		*p = &seed
+		return nil
+	}
+	flags.Var(&checkedValue{typeName: "uint", parse: parse}, name, usage)
+}
+
+// FileVarP declares a flag that names an output file.
+func FileVarP(flags *pflag.FlagSet, p *File, name, shorthand, usage string) {
+	p.Flag = name
+	flags.StringVarP(&p.Path, name, shorthand, "", usage)
+}
+
+// Given returns the flags that were set on the command line, as --name=value. A repeated flag appears once per value.
+func Given(c *cobra.Command) (flags []string) {
+	c.Flags().Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, is := f.Value.(pflag.SliceValue); is {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			flags = append(flags, "--"+f.Name+"="+value)
+		}
+	})
+	return flags
+}
