@@ -77,26 +77,29 @@ To begin, type "ksim learn".`,
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
 
-	addGroup(root, &cobra.Group{ID: "learn", Title: "Learn:"},
-		newListCommand(s),
+	// The first group has what learners, instructors and people who plan clusters need most.
+	addGroup(root, &cobra.Group{ID: "main", Title: "Main Commands:"},
 		newLearnCommand(s),
-		newDrillCommand(s),
-		newGradeCommand(s),
-	)
-	addGroup(root, &cobra.Group{ID: "run", Title: "Run scenarios:"},
-		newRunCommand(s),
-		newShellCommand(s),
 		newPlayCommand(s),
-		newWhyCommand(s),
-		newTopologyCommand(s),
+		newDrillCommand(s),
+		newListCommand(s),
+		newRunCommand(s),
+		newGradeCommand(s),
 		newWhatifCommand(s),
-		newSweepCommand(s),
-		newMergeCommand(s),
-		newVerifyCommand(s),
+		newTopologyCommand(s),
+	)
+	addGroup(root, &cobra.Group{ID: "explore", Title: "Explore and Test a Cluster:"},
+		newShellCommand(s),
+		newWhyCommand(s),
 		newServeCommand(s),
 		newTestCommand(s),
 	)
-	addGroup(root, &cobra.Group{ID: "write", Title: "Write scenarios:"},
+	addGroup(root, &cobra.Group{ID: "compare", Title: "Compare Runs:"},
+		newSweepCommand(s),
+		newMergeCommand(s),
+		newVerifyCommand(s),
+	)
+	addGroup(root, &cobra.Group{ID: "write", Title: "Write Scenarios:"},
 		newNewCommand(s),
 		newShowCommand(s),
 		newLintCommand(s),
