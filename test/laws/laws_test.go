@@ -30,8 +30,6 @@ var exceptions = []exception{
 	{"sim/proc.go", "virtual-time", "runtime/debug", 0, "the stack of a panic, for its message"},
 	{"sim/gateway/kubeapi/streams/forward.go", "virtual-time", "net/http", 0, "it reads and writes messages in memory"},
 	{"sim/userland/coreutils/endless.go", "no-concurrency", "a channel", 0, "an interface of awk and jq; nothing is sent"},
-	{"sim/controlplane/apiserver/patch.go", "no-mutable-state", "AccumulatedCopySizeLimit", 0,
-		"the patch library has its limit in a variable; it is set once, before anything runs"},
 	{"sim/api/codec_after.go", "virtual-time", "unsafe", 0, "finds that a struct is a shallow copy of another"},
 	{"sim/raft/library.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
 	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys as strings, values by their first byte; they never change"},

@@ -26,16 +26,12 @@ import (
 // Models PATCH (apiserver pkg/endpoints/handlers/patch.go, v0.36): JSON patch, merge patch, strategic merge patch, and
 // what they say of unknown fields. Leaves out: CBOR, unknown fields of definitions and APIServices.
 
-// Limits of JSON patches: MaxRequestBodyBytes and JSONPatchMaxCopyBytes in k8s.io/apiserver/pkg/server/config.go, and
+// Limits of JSON patches: MaxRequestBodyBytes in k8s.io/apiserver/pkg/server/config.go, and
 // maxJSONPatchOperations in pkg/endpoints/handlers/patch.go, v0.36.
 const (
 	maxRequestBytes    = 3 << 20
-	maxPatchCopyBytes  = 3 << 20
 	maxPatchOperations = 10_000
 )
-
-// The library has the limit for all patches of a process, as the API server sets it.
-func init() { jsonpatch.AccumulatedCopySizeLimit = maxPatchCopyBytes }
 
 // checkPatch refuses a patch for its type, its size or its options.
 func (q *request) checkPatch() error {
@@ -264,7 +260,7 @@ func (q *request) operatedOn(document []byte) (patched []byte, odd []error, err 
 		return nil, nil, apierrors.NewRequestEntityTooLargeError(fmt.Sprintf(
 			"The allowed maximum operations in a JSON patch is %d, got %d", maxPatchOperations, len(patch)))
 	}
-	if patched, err = patch.Apply(document); err != nil {
+	if patched, err = api.ApplyJSONPatch(patch, document); err != nil {
 		return nil, nil, unprocessable(err)
 	}
 	return patched, odd, nil

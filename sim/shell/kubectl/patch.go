@@ -99,7 +99,7 @@ func patchLocally(at *info, kind types.PatchType, patch []byte) (api.Object, err
 	case types.JSONPatchType:
 		var decoded jsonpatch.Patch
 		if decoded, err = jsonpatch.DecodePatch(patch); err == nil {
-			next, err = decoded.Apply(now)
+			next, err = api.ApplyJSONPatch(decoded, now)
 		}
 	case types.MergePatchType:
 		next, err = jsonpatch.MergePatch(now, patch)
