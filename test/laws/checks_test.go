@@ -18,6 +18,9 @@ func checkImports(s *source) (found []finding) {
 	for _, spec := range s.file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
 		inner, ours := strings.CutPrefix(path, module+"/")
+		if path == module {
+			inner, ours = root, true
+		}
 		if ours {
 			from, to := layerOf(dir), layerOf(inner)
 			switch {

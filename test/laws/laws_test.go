@@ -226,12 +226,16 @@ func (s *source) packageOf(e ast.Expr) string {
 	return ""
 }
 
+// root is the folder of the public API, whose import path is that of the module.
+const root = "."
+
 // layers, lowest first: a package may import what stands on a line above its own, or beside it.
 var layers = []string{
 	"sim", "sim/hardware", "sim/userland", "sim/api", "sim/raft", "sim/controlplane", "sim/node", "sim/lb",
 	"sim/cluster", "sim/shell", "sim/gateway",
-	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/report",
-	"internal/plan/review", "internal/live", "internal/ui/cli", "internal/teach/grading", "internal/ui",
+	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/load",
+	root, "internal/report", "internal/plan/review", "internal/live",
+	"internal/ui/cli", "internal/teach/grading", "internal/ui",
 	"simtest", "cmd",
 }
 

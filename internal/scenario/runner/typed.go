@@ -143,6 +143,20 @@ func (r *Run) Ask(text string) (now func() bool, err error) {
 	}, nil
 }
 
+// Evaluate returns the current value of a condition. It fails if the condition does not compile, or cannot be evaluated,
+// for example because it looks up a key that does not exist.
+func (r *Run) Evaluate(text string) (bool, error) {
+	cond, issues := r.language.Compile(text)
+	if len(issues) > 0 {
+		return false, errors.New(issues[0].Message)
+	}
+	value, _ := cond.Evaluate(r.observer)
+	if value.Err != "" {
+		return false, errors.New(value.Err)
+	}
+	return value.Holds, nil
+}
+
 // Began returns when a step of the scenario began; ok is false if it has not.
 func (r *Run) Began(step string) (at time.Duration, ok bool) {
 	for _, run := range r.steps.list {
@@ -265,6 +279,14 @@ func (t *Typed) Exit() int {
 		return -1
 	}
 	return t.begun().result.Exit
+}
+
+// Result returns the output and the exit status of the command. Until it has ended, the status is -1.
+func (t *Typed) Result() StepResult {
+	if !t.Done() {
+		return StepResult{Exit: -1}
+	}
+	return t.begun().result
 }
 
 // Read records what the command has read from the keyboard, so that a replay can give it the same input.

@@ -1,0 +1,160 @@
+package ksim
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim"
+	"ksim/sim/api"
+)
+
+// Object is a Kubernetes object. A built-in kind is a pointer to its type in k8s.io/api, such as *corev1.Pod. A custom
+// resource is an *unstructured.Unstructured whose kind is set, and whose apiVersion is the preferred version.
+type Object interface {
+	metav1.Object
+	runtime.Object
+}
+
+// Client sends the requests of a [Controller] to a simulated API server. It is valid only during the call of Reconcile
+// that received it. It has no cache and no rate limit: each method sends a request and waits for the answer in virtual
+// time. Objects are copied in both directions, so the caller may change them.
+//
+// Errors from the API server can be examined with k8s.io/apimachinery/pkg/api/errors, as in IsNotFound and IsConflict.
+// After an error of the network, a write may or may not have happened.
+type Client struct {
+	controller *controllerProcess
+	proc       *sim.Proc // nil once Reconcile has returned
+}
+
+// Get reads the object with the given key into obj.
+func (c *Client) Get(key types.NamespacedName, obj Object) error {
+	response, err := c.do(obj, &api.Request{Verb: api.Get, Namespace: key.Namespace, Name: key.Name})
+	if err != nil {
+		return err
+	}
+	copyInto(obj, response.Object)
+	return nil
+}
+
+// List returns the objects that have the same type and kind as example and match the selector. An empty namespace means
+// all namespaces, and a nil selector matches everything.
+func (c *Client) List(example Object, namespace string, selector labels.Selector) ([]Object, error) {
+	response, err := c.do(example, &api.Request{Verb: api.List, Namespace: namespace, LabelSelector: selector})
+	if err != nil {
+		return nil, err
+	}
+	objects := make([]Object, len(response.Items))
+	for i, item := range response.Items {
+		objects[i] = item.DeepCopyObject().(Object)
+	}
+	return objects, nil
+}
+
+// Create creates obj, and overwrites it with what the API server has stored.
+func (c *Client) Create(obj Object) error { return c.write(api.Create, "", obj) }
+
+// Update replaces the stored object with obj, and overwrites obj with the result. It fails with a conflict if obj's
+// resourceVersion is out of date.
+func (c *Client) Update(obj Object) error { return c.write(api.Update, "", obj) }
+
+// UpdateStatus is like Update for the status subresource.
+func (c *Client) UpdateStatus(obj Object) error { return c.write(api.Update, "status", obj) }
+
+// Delete deletes the object that has obj's kind, namespace and name, with the default grace period.
+func (c *Client) Delete(obj Object) error {
+	if isNil(obj) {
+		return errNilObject
+	}
+	_, err := c.do(obj, &api.Request{Verb: api.Delete, Namespace: obj.GetNamespace(), Name: obj.GetName()})
+	return err
+}
+
+// Now returns the time on the clock of the controller's machine, which a fault may have skewed.
+func (c *Client) Now() time.Time {
+	if c == nil || c.controller == nil {
+		return time.Time{}
+	}
+	return c.controller.process.Machine().Clock().Now()
+}
+
+func (c *Client) write(verb api.Verb, subresource string, obj Object) error {
+	if isNil(obj) {
+		return errNilObject
+	}
+	response, err := c.do(obj, &api.Request{
+		Verb:        verb,
+		Subresource: subresource,
+		Namespace:   obj.GetNamespace(),
+		Name:        obj.GetName(),
+		Object:      obj.DeepCopyObject().(api.Object), // the server keeps what it is sent
+	})
+	if err != nil {
+		return err
+	}
+	copyInto(obj, response.Object)
+	return nil
+}
+
+// do sends a request for the resource of obj.
+func (c *Client) do(obj Object, request *api.Request) (*api.Response, error) {
+	if c == nil || c.proc == nil {
+		return nil, errors.New("a Client works only during the call of Reconcile that received it")
+	}
+	resource, err := c.controller.resourceOf(c.proc, obj)
+	if err != nil {
+		return nil, err
+	}
+	request.Resource = resource
+	if !resource.Namespaced {
+		request.Namespace = ""
+	}
+	// client-go makes the same two checks before it sends anything.
+	if request.Verb != api.List && resource.Namespaced && request.Namespace == "" {
+		return nil, fmt.Errorf("the namespace of a %s may not be empty", resource.GVK.Kind)
+	}
+	if request.Verb != api.List && request.Verb != api.Create && request.Name == "" {
+		return nil, errors.New("resource name may not be empty")
+	}
+	return c.controller.api.Do(c.proc, request)
+}
+
+var errNilObject = errors.New("the object is nil")
+
+// builtinResource returns the resource of an object of a built-in kind, or nil for what may be a custom resource. It
+// fails if ksim keeps that kind in another Go type than obj has.
+func builtinResource(obj Object) (*api.Resource, error) {
+	if isNil(obj) {
+		return nil, errNilObject
+	}
+	if resource := api.ResourceOf(obj); resource != nil {
+		if want := resource.New(); reflect.TypeOf(want) != reflect.TypeOf(obj) {
+			return nil, fmt.Errorf("a %s must be a %T, not a %T", resource.GVK.Kind, want, obj)
+		}
+		return resource, nil
+	}
+	if _, ok := obj.(*unstructured.Unstructured); !ok {
+		return nil, fmt.Errorf("the type %T is unknown to ksim: use an *unstructured.Unstructured", obj)
+	}
+	if kind := obj.GetObjectKind().GroupVersionKind(); kind.Kind == "" || kind.Version == "" {
+		return nil, errors.New("an unstructured object needs an apiVersion and a kind")
+	}
+	return nil, nil
+}
+
+func isNil(obj Object) bool {
+	value := reflect.ValueOf(obj)
+	return !value.IsValid() || value.Kind() == reflect.Pointer && value.IsNil()
+}
+
+// copyInto overwrites dst with a deep copy of src, which has the same type and is shared with the API server's cache.
+func copyInto(dst Object, src api.Object) {
+	reflect.ValueOf(dst).Elem().Set(reflect.ValueOf(src.DeepCopyObject()).Elem())
+}

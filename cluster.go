@@ -1,0 +1,227 @@
+package ksim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+var (
+	// ErrClosed is returned by the methods of a [Cluster] that has been closed.
+	ErrClosed = errors.New("the cluster is closed")
+	// ErrTimeout is wrapped by the error of [Cluster.Exec] for a command that outlasts [Options.ExecTimeout].
+	ErrTimeout = errors.New("the command did not end")
+
+	errBusy = errors.New("the cluster is busy with another call: use it from one goroutine, and not from a controller")
+)
+
+// Cluster is a simulated cluster that the caller drives. Its time is virtual and passes only during [Cluster.Exec] and
+// [Cluster.Advance], up to 30 days in total.
+//
+// A Cluster serves one call at a time. A call that overlaps another returns an error, except for Now and Close.
+type Cluster struct {
+	run         *runner.Run
+	execTimeout time.Duration
+
+	mu     sync.Mutex // guards the fields below
+	now    time.Duration
+	busy   bool // a call is using run
+	closed bool
+}
+
+// Start builds the cluster of a scenario, and returns it at time zero: the cluster is ready, the manifests are applied
+// and the traffic begins. The scenario's steps do not run, and its expectations are not judged. The caller must close
+// the cluster.
+//
+// Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests.
+func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
+	defer catchPanic(&err)
+	parsed, err := check(s, o)
+	if err != nil {
+		return nil, err
+	}
+	o.Seed = cmp.Or(o.Seed, parsed.OwnSeed())
+	parsed, err = parsed.ForSeed(o.Seed)
+	if err != nil {
+		return nil, err
+	}
+	c := &Cluster{execTimeout: cmp.Or(o.ExecTimeout, scenario.StepTimeLimit)}
+	c.run, err = newRun(parsed.Sandbox(0), o, c.isClosed)
+	if err != nil {
+		return nil, err
+	}
+	if err := prepare(c.run, o); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Exec runs a shell command or script on the administrator's machine, and lets virtual time pass until it has ended.
+// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". Variables and the working
+// directory carry over to the next call. Standard input is empty.
+//
+// A command that fails is not an error: see [Output.ExitCode]. A command that still runs after [Options.ExecTimeout] is
+// interrupted as by Ctrl-C. Exec then returns its output so far and an error that wraps [ErrTimeout], and the cluster
+// remains usable. Other errors are as for [Cluster.Advance].
+func (c *Cluster) Exec(command string) (Output, error) {
+	output := Output{ExitCode: -1}
+	err := c.use(func() error {
+		typed := c.run.Type(command)
+		limit := min(c.execTimeout, scenario.MaxLength-c.run.Now())
+		err := c.await(typed, limit)
+		if err == nil && !typed.Done() {
+			err = c.interrupt(typed)
+			if err == nil {
+				err = fmt.Errorf("%s: %w within %v", scenario.FirstLine(command), ErrTimeout, limit)
+			}
+		}
+		output = newOutput(typed.Result())
+		return err
+	})
+	return output, err
+}
+
+// await runs the simulation until a command has ended or the limit has passed.
+func (c *Cluster) await(command *runner.Typed, limit time.Duration) error {
+	deadline := c.run.Now() + limit
+	for !command.Done() {
+		if next, ok := c.run.NextAt(); !ok || next > deadline {
+			return c.run.Reach(deadline)
+		}
+		if err := c.run.Step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// interrupt presses Ctrl-C, and lets the shell collect the command's output and exit status.
+func (c *Cluster) interrupt(command *runner.Typed) error {
+	if err := command.Interrupt(); err != nil {
+		return err
+	}
+	return c.await(command, 0)
+}
+
+// Advance lets the virtual time d pass.
+//
+// It fails if d is negative or leads beyond 30 days, and with [ErrClosed] after Close. If a [Controller] panics or ksim
+// has a bug, the error includes the stack, and the simulation cannot continue.
+func (c *Cluster) Advance(d time.Duration) error {
+	return c.use(func() error {
+		if d < 0 {
+			return fmt.Errorf("cannot advance by %v: the duration is negative", d)
+		}
+		if d > scenario.MaxLength-c.run.Now() {
+			return fmt.Errorf("cannot advance by %v: a simulation lasts at most %v", d, scenario.MaxLength)
+		}
+		return c.run.Reach(c.run.Now() + d)
+	})
+}
+
+// Eval reports whether a condition holds now. Conditions are CEL expressions over the true state of the cluster, as in
+// a scenario's expectations; see "ksim help conditions". Eval works while the API is down, takes no virtual time, and
+// does not affect the simulation.
+//
+// It fails if the condition is invalid, is not boolean, or looks up something that does not exist, and with [ErrClosed]
+// after Close.
+func (c *Cluster) Eval(condition string) (bool, error) {
+	var holds bool
+	err := c.use(func() (err error) {
+		holds, err = c.run.Evaluate(condition)
+		if err != nil {
+			return fmt.Errorf("condition %q: %w", condition, err)
+		}
+		return nil
+	})
+	return holds, err
+}
+
+// Events returns what has happened so far, like [Result.Events]. It fails with [ErrClosed] after Close.
+func (c *Cluster) Events() ([]Event, error) {
+	var events []Event
+	err := c.use(func() error {
+		events = newEvents(runner.Events(c.run.Kernel.Trace(), c.run.Start, false))
+		return nil
+	})
+	return events, err
+}
+
+// Now returns the virtual time since time zero, as of the end of the latest call.
+func (c *Cluster) Now() time.Duration {
+	if c == nil {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now
+}
+
+// Close ends the simulation and frees its goroutines. It may be called more than once, and from any goroutine: an Exec
+// or Advance that is under way then stops soon and returns [ErrClosed].
+func (c *Cluster) Close() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	idle := !c.closed && !c.busy && c.run != nil
+	c.closed = true
+	c.mu.Unlock()
+	if idle { // otherwise release closes the kernel
+		c.run.Kernel.Close()
+	}
+}
+
+func (c *Cluster) isClosed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.closed
+}
+
+// use calls fn with exclusive access to the run. It does not wait for access, because a controller that calls its own
+// cluster would deadlock.
+func (c *Cluster) use(fn func() error) (err error) {
+	if err := c.acquire(); err != nil {
+		return err
+	}
+	defer c.release()
+	defer catchPanic(&err)
+	err = fn()
+	if errors.Is(err, runner.ErrInterrupted) {
+		return ErrClosed
+	}
+	return err
+}
+
+func (c *Cluster) acquire() error {
+	if c == nil || c.run == nil {
+		return errors.New("no cluster: get one from Start")
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return ErrClosed
+	}
+	if c.busy {
+		return errBusy
+	}
+	c.busy = true
+	return nil
+}
+
+func (c *Cluster) release() {
+	c.mu.Lock()
+	c.busy = false
+	c.now = c.run.Now()
+	closed := c.closed
+	c.mu.Unlock()
+	if closed {
+		c.run.Kernel.Close()
+	}
+}

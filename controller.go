@@ -1,0 +1,237 @@
+package ksim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/packages"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
+	"ksim/sim/shell"
+)
+
+// Controller is a controller of your own that runs inside the simulation, in the style of controller-runtime.
+//
+// It is a process on a simulated machine, with the rights of a cluster administrator. Its watches and requests cross the
+// simulated network to an API server, so they are slow, fail or hang when those of the built-in components do. It dies
+// with its machine, starts again when the machine has booted, and then reconciles every object. If only the process
+// ends, it is restarted after ten seconds. There is no leader election.
+type Controller struct {
+	// Name is the name of the process, and the Component of its events. It must be a DNS label.
+	Name string
+	// Machine is where the controller runs, such as "worker-1". The default is "admin", the administrator's machine.
+	Machine string
+	// For is an empty object of the kind to reconcile, such as &corev1.Pod{}. It is watched in all namespaces. For a
+	// custom resource, the controller waits until its CustomResourceDefinition is established.
+	For Object
+	// Owns lists kinds of objects that the controller creates. When one of them changes, its controlling owner is
+	// reconciled, if that is of the kind For.
+	Owns []Object
+	// Reconcile is called with the key of an object that was added, changed or deleted, for one key at a time. If it
+	// returns an error, an event with the reason "ReconcileError" is recorded, and the key is retried with client-go's
+	// backoff (5 ms, doubling up to 1000 s). Otherwise a positive requeueAfter asks for another call after that virtual
+	// time, which is at least a millisecond.
+	//
+	// Virtual time passes only in the methods of the Client. To keep the simulation deterministic, Reconcile must not
+	// start goroutines, read the real clock, or depend on random numbers or the order of a map. It should keep its state
+	// in API objects: Go variables survive a simulated crash, which real memory would not.
+	//
+	// If the process dies during a request, that call does not return: a panic unwinds Reconcile, which must not recover
+	// it. Any other panic ends the simulation with an error.
+	Reconcile func(c *Client, key types.NamespacedName) (requeueAfter time.Duration, err error)
+}
+
+const (
+	restartDelay      = 10 * time.Second // as for the kubelet: RestartSec in its systemd unit
+	discoveryInterval = 10 * time.Second // how often controller-runtime retries to watch an unknown kind
+	minRequeueAfter   = time.Millisecond // so that a controller cannot keep virtual time from passing
+)
+
+func checkControllers(controllers []Controller, cluster *spec.Cluster) error {
+	type process struct{ name, machine string }
+	seen := map[process]bool{}
+	for _, c := range controllers {
+		if err := c.check(cluster); err != nil {
+			return fmt.Errorf("controller %q: %w", c.Name, err)
+		}
+		p := process{c.Name, c.machineName()}
+		if seen[p] {
+			return fmt.Errorf("controller %q: there are two of that name on %s", p.name, p.machine)
+		}
+		seen[p] = true
+	}
+	return nil
+}
+
+func (c Controller) check(cluster *spec.Cluster) error {
+	if len(validation.IsDNS1123Label(c.Name)) > 0 {
+		return errors.New("the name must be a DNS label, such as pod-labeler")
+	}
+	if slices.Contains(packages.Components(), c.Name) || c.Name == "etcd" || c.Name == "containerd" {
+		return errors.New("a component of the cluster has that name")
+	}
+	if _, ok := c.machineIn(cluster); !ok {
+		return fmt.Errorf("the cluster has no machine %q", c.machineName())
+	}
+	if c.Reconcile == nil {
+		return errors.New("it has no Reconcile function")
+	}
+	if _, err := builtinResource(c.For); err != nil {
+		return fmt.Errorf("field For: %w", err)
+	}
+	for _, owned := range c.Owns {
+		if _, err := builtinResource(owned); err != nil {
+			return fmt.Errorf("field Owns: %w", err)
+		}
+	}
+	return nil
+}
+
+func (c Controller) machineName() string { return cmp.Or(c.Machine, spec.Admin) }
+
+func (c Controller) machineIn(cluster *spec.Cluster) (spec.Machine, bool) {
+	for _, machine := range cluster.Machines() {
+		if machine.Name == c.machineName() {
+			return machine, true
+		}
+	}
+	return spec.Machine{}, false
+}
+
+// install starts a checked controller now, after every boot of its machine, and whenever its process has ended.
+func install(cluster shell.Cluster, c Controller) {
+	machineSpec, _ := c.machineIn(cluster.Spec())
+	machine := cluster.Machine(machineSpec.Name)
+	config := controlplane.ClientConfig{
+		Server:    "https://" + cluster.Spec().EndpointOf(machineSpec),
+		User:      c.Name,
+		Groups:    []string{"system:masters"},
+		UserAgent: c.Name,
+	}
+	var start func()
+	start = func() {
+		if machine.Stopping() {
+			return
+		}
+		process := machine.Start(c.Name, func(process *hardware.Process) {
+			running := &controllerProcess{Controller: c, process: process, api: cluster.Client(process, config)}
+			process.Go("main", running.main)
+		})
+		boot := machine.Scope()
+		process.Wait(boot, func(hardware.ExitStatus) { boot.After(restartDelay, "restart", start) })
+	}
+	machine.OnBoot(start)
+	if machine.Booted() {
+		start()
+	}
+}
+
+// controllerProcess is the memory of one process of a Controller. It is lost when the process ends.
+type controllerProcess struct {
+	Controller
+	process *hardware.Process
+	api     api.Client
+	custom  []*api.Resource // the custom resources that were served at the latest discovery
+	queue   *controlplane.WorkQueue[api.Key]
+}
+
+func (c *controllerProcess) main(p *sim.Proc) {
+	c.queue = controlplane.NewWorkQueue[api.Key](c.process.Scope(), controlplane.DefaultRateLimits())
+	primary := c.awaitResource(p, c.For)
+	informers := []controlplane.Syncer{
+		c.watch(primary, func(obj api.Object) { c.queue.Add(api.KeyOf(obj)) }),
+	}
+	for _, owned := range c.Owns {
+		informer := c.watch(c.awaitResource(p, owned), func(obj api.Object) { c.enqueueOwner(obj, primary) })
+		informers = append(informers, informer)
+	}
+	controlplane.WaitForSync(p, informers...)
+	c.queue.RunRetrying("reconcile", 1, 0, c.reconcile)
+}
+
+// awaitResource waits until the kind of obj is served, and returns its resource.
+func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource {
+	for {
+		resource, err := c.resourceOf(p, obj)
+		if err == nil {
+			return resource
+		}
+		c.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "WatchError", Message: err.Error()})
+		p.Sleep(discoveryInterval)
+	}
+}
+
+// resourceOf returns the resource of obj. It asks the API server about custom resources that it does not know yet.
+func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, error) {
+	resource, err := builtinResource(obj)
+	if resource != nil || err != nil {
+		return resource, err
+	}
+	kind := obj.GetObjectKind().GroupVersionKind()
+	matches := func(r *api.Resource) bool { return r.GVK == kind }
+	if !slices.ContainsFunc(c.custom, matches) {
+		custom, err := api.CustomResources(p, c.api)
+		if err != nil {
+			return nil, err
+		}
+		c.custom = custom
+	}
+	i := slices.IndexFunc(c.custom, matches)
+	if i < 0 {
+		return nil, fmt.Errorf("no matches for kind %q in version %q", kind.Kind, kind.GroupVersion())
+	}
+	return c.custom[i], nil
+}
+
+// watch starts an informer that calls changed with the old and the new state of every object that changes.
+func (c *controllerProcess) watch(resource *api.Resource, changed func(api.Object)) controlplane.Syncer {
+	informer := controlplane.NewInformer[api.Object](c.api, controlplane.InformerConfig{Resource: resource})
+	informer.Handle(controlplane.Handler[api.Object]{
+		OnAdd: changed,
+		OnUpdate: func(old, current api.Object) {
+			changed(old)
+			changed(current)
+		},
+		OnDelete: func(last api.Object, _ bool) { changed(last) },
+	})
+	informer.Start()
+	return informer
+}
+
+// enqueueOwner queues the controlling owner of obj, if it is an object of the given resource.
+func (c *controllerProcess) enqueueOwner(obj api.Object, resource *api.Resource) {
+	owner := metav1.GetControllerOfNoCopy(obj)
+	if owner == nil || schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind() != resource.GVK.GroupKind() {
+		return
+	}
+	key := api.Key{Name: owner.Name}
+	if resource.Namespaced {
+		key.Namespace = obj.GetNamespace()
+	}
+	c.queue.Add(key)
+}
+
+func (c *controllerProcess) reconcile(p *sim.Proc, key api.Key) error {
+	client := &Client{controller: c, proc: p}
+	defer func() { client.proc = nil }()
+	requeueAfter, err := c.Reconcile(client, types.NamespacedName{Namespace: key.Namespace, Name: key.Name})
+	if err != nil {
+		c.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "ReconcileError", Message: key.String() + ": " + err.Error()})
+		return err
+	}
+	if requeueAfter > 0 {
+		c.queue.AddAfter(key, max(requeueAfter, minRequeueAfter))
+	}
+	return nil
+}

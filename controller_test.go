@@ -1,0 +1,210 @@
+package ksim_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim"
+)
+
+// copier keeps a Secret for every ConfigMap.
+func copier() ksim.Controller {
+	return ksim.Controller{
+		Name:    "copier",
+		Machine: "worker-1",
+		For:     &corev1.ConfigMap{},
+		Owns:    []ksim.Object{&corev1.Secret{}},
+		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {
+			var configMap corev1.ConfigMap
+			err := c.Get(key, &configMap)
+			if err == nil {
+				owner := metav1.NewControllerRef(&configMap, corev1.SchemeGroupVersion.WithKind("ConfigMap"))
+				err = c.Create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+					Namespace: key.Namespace, Name: key.Name, OwnerReferences: []metav1.OwnerReference{*owner},
+				}})
+			}
+			if apierrors.IsNotFound(err) || apierrors.IsAlreadyExists(err) {
+				return 0, nil
+			}
+			return 0, err
+		},
+	}
+}
+
+// startWith starts a cluster with a controller that calls reconcile for the Namespace default.
+func startWith(t *testing.T, reconcile func(*ksim.Client) (time.Duration, error)) *ksim.Cluster {
+	t.Helper()
+	return start(t, ksim.Options{Controllers: []ksim.Controller{{
+		Name: "test",
+		For:  &corev1.Namespace{},
+		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {
+			if key.Name != "default" {
+				return 0, nil
+			}
+			return reconcile(c)
+		},
+	}}})
+}
+
+func TestAControllerIsSubjectToFaults(t *testing.T) {
+	for _, tt := range []struct{ fault, repair string }{
+		{"fault crash worker-1", "fault start worker-1"},
+		{"fault reboot worker-1", "true"},
+		{"fault isolate worker-1", "fault heal"},
+		{"fault pause worker-1 --for 30s", "true"},
+		{"ssh worker-1 kill $(ssh worker-1 ps aux | awk '/copier/ {print $2}')", "true"},
+	} {
+		t.Run(tt.fault, func(t *testing.T) {
+			cluster := start(t, ksim.Options{Controllers: []ksim.Controller{copier()}})
+			const find = "kubectl get secret one --ignore-not-found -o name"
+			mustExec(t, cluster, "sleep 5; "+tt.fault)
+			mustExec(t, cluster, "sleep 2; kubectl create configmap one; sleep 2")
+			assert.Empty(t, mustExec(t, cluster, find))
+			mustExec(t, cluster, tt.repair+"; sleep 180")
+			assert.Equal(t, "secret/one\n", mustExec(t, cluster, find))
+		})
+	}
+}
+
+func TestAChangeOfAnOwnedObjectReconcilesItsOwner(t *testing.T) {
+	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{copier()}})
+	mustExec(t, cluster, "kubectl create configmap one && sleep 1 && kubectl delete secret one --wait=false")
+	mustExec(t, cluster, "sleep 1; kubectl get secret one")
+}
+
+func TestAControllerReconcilesCustomResources(t *testing.T) {
+	newWidget := func() *unstructured.Unstructured {
+		return &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Widget"}}
+	}
+	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{{
+		Name: "widgets",
+		For:  newWidget(),
+		Reconcile: func(c *ksim.Client, key types.NamespacedName) (time.Duration, error) {
+			widget := newWidget()
+			if err := c.Get(key, widget); err != nil {
+				return 0, err
+			}
+			widget.Object["status"] = map[string]any{"phase": "Done"}
+			return 0, c.UpdateStatus(widget)
+		},
+	}}})
+	phase := mustExec(t, cluster, `kubectl apply -f - > /dev/null <<END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Widget, plural: widgets}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+END
+sleep 15
+echo '{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "one"}}' | kubectl create -f - > /dev/null
+sleep 1
+kubectl get widget one -o jsonpath='{.status.phase}'`)
+	assert.Equal(t, "Done", phase)
+}
+
+func TestTheClientReadsAndWrites(t *testing.T) {
+	var kept *ksim.Client
+	cluster := startWith(t, func(c *ksim.Client) (time.Duration, error) {
+		configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "one"}}
+		assert.NoError(t, c.Create(configMap))
+		stale := configMap.DeepCopy()
+		configMap.Labels = map[string]string{"a": "b"}
+		assert.NoError(t, c.Update(configMap))
+		assert.True(t, apierrors.IsConflict(c.Update(stale)))
+
+		configMap.Labels["a"] = "changed only here"
+		found, err := c.List(&corev1.ConfigMap{}, "", labels.SelectorFromSet(labels.Set{"a": "b"}))
+		assert.NoError(t, err)
+		assert.Len(t, found, 1)
+
+		assert.NoError(t, c.Delete(configMap))
+		assert.True(t, apierrors.IsNotFound(c.Delete(configMap)))
+		assert.Error(t, c.UpdateStatus(configMap))
+		assert.Error(t, c.Create(nil))
+		assert.Error(t, c.Create(&corev1.ConfigMap{}))
+		assert.Error(t, c.Get(types.NamespacedName{}, &corev1.Node{}))
+		kept = c
+		return 0, nil
+	})
+	require.NoError(t, cluster.Advance(time.Second))
+	require.NotNil(t, kept)
+	assert.ErrorContains(t, kept.Get(types.NamespacedName{Name: "cp-1"}, &corev1.Node{}), "only during")
+}
+
+func TestReconcileIsRetriedAndRequeued(t *testing.T) {
+	var calls []time.Time
+	cluster := startWith(t, func(c *ksim.Client) (time.Duration, error) {
+		calls = append(calls, c.Now())
+		if len(calls) == 1 {
+			return 0, errors.New("not yet")
+		}
+		return time.Minute, nil
+	})
+	require.NoError(t, cluster.Advance(90*time.Second))
+	require.Len(t, calls, 3)
+	assert.Equal(t, 5*time.Millisecond, calls[1].Sub(calls[0]))
+	assert.Equal(t, time.Minute, calls[2].Sub(calls[1]))
+
+	events, err := cluster.Events()
+	require.NoError(t, err)
+	assert.True(t, slices.ContainsFunc(events, func(e ksim.Event) bool {
+		return e.Reason == "ReconcileError" && e.Component == "test" && e.Message == "default: not yet"
+	}))
+}
+
+func TestAPanicInAControllerIsAnError(t *testing.T) {
+	cluster := startWith(t, func(*ksim.Client) (time.Duration, error) { panic("my bug") })
+	assert.ErrorContains(t, cluster.Advance(time.Second), "my bug")
+	_, err := cluster.Exec("true")
+	assert.ErrorContains(t, err, "my bug")
+}
+
+func TestCloseStopsACallThatIsUnderWay(t *testing.T) {
+	var cluster *ksim.Cluster
+	cluster = startWith(t, func(*ksim.Client) (time.Duration, error) {
+		assert.ErrorContains(t, cluster.Advance(time.Second), "busy")
+		cluster.Close()
+		return 0, nil
+	})
+	assert.ErrorIs(t, cluster.Advance(24*time.Hour), ksim.ErrClosed)
+}
+
+func TestInvalidControllersAreRefused(t *testing.T) {
+	for _, tt := range []struct {
+		want  string
+		spoil func(*ksim.Controller)
+	}{
+		{"DNS label", func(c *ksim.Controller) { c.Name = "" }},
+		{"component", func(c *ksim.Controller) { c.Name = "kubelet" }},
+		{"component", func(c *ksim.Controller) { c.Name = "etcd" }},
+		{"no machine", func(c *ksim.Controller) { c.Machine = "worker-9" }},
+		{"no Reconcile", func(c *ksim.Controller) { c.Reconcile = nil }},
+		{"is nil", func(c *ksim.Controller) { c.For = nil }},
+		{"needs an apiVersion", func(c *ksim.Controller) { c.Owns = []ksim.Object{&unstructured.Unstructured{}} }},
+		{"two of that name", func(*ksim.Controller) {}},
+	} {
+		controller := copier()
+		tt.spoil(&controller)
+		_, err := ksim.Start(parse(t), ksim.Options{Controllers: []ksim.Controller{controller, controller}})
+		assert.ErrorContains(t, err, tt.want)
+	}
+}

@@ -1,0 +1,149 @@
+// Package load finds scenarios and topologies by name or by path, and reads their files. The Go API and the commands
+// share it, so that a name means the same to both. Start reading at Find.
+package load
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ksim/internal/host/files"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/teach/drill"
+)
+
+// clusters holds sandbox and playground, which ksim shell and ksim play open when no scenario is named. They have no
+// steps and are not part of the library.
+//
+//go:embed clusters/*.yaml
+var clusters embed.FS // never written to
+
+// Find returns the file of a scenario. It tries the library first, then the file system, then sandbox and playground.
+// The error for an unknown name suggests similar names.
+func Find(nameOrPath string) (scenario.Source, error) {
+	if slices.Contains(scenario.Builtins(), nameOrPath) {
+		return scenario.Builtin(nameOrPath)
+	}
+	if IsFile(nameOrPath) {
+		return ReadFile(nameOrPath, "a scenario file")
+	}
+	data, err := clusters.ReadFile("clusters/" + nameOrPath + ".yaml")
+	if err != nil {
+		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(nameOrPath))
+	}
+	return scenario.Source{Name: nameOrPath, Data: data}, nil
+}
+
+// IsFile reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
+// or the argument contains a separator or a dot.
+func IsFile(nameOrPath string) bool {
+	if nameOrPath == "" || slices.Contains(scenario.Builtins(), nameOrPath) {
+		return false
+	}
+	if _, err := os.Stat(nameOrPath); err == nil {
+		return true
+	}
+	return strings.ContainsRune(nameOrPath, filepath.Separator) || strings.Contains(filepath.Base(nameOrPath), ".")
+}
+
+// fileError is an error of the file system, worded for users. errors.Is still finds fs.ErrNotExist and the like in it.
+type fileError struct {
+	place string
+	cause error
+}
+
+func (e *fileError) Error() string { return e.place + ": " + files.Reason(e.cause) }
+func (e *fileError) Unwrap() error { return e.cause }
+
+// ReadFile reads a file, or the Kubernetes objects in the files of a folder. A sealed drill is unpacked. wanted
+// describes the expected file for error messages, as in "a scenario file".
+func ReadFile(name, wanted string) (scenario.Source, error) {
+	data, err := files.Read(name, files.Most)
+	if errors.Is(err, fs.ErrNotExist) {
+		return scenario.Source{}, &fileError{place: name, cause: err}
+	}
+	if err != nil {
+		return scenario.Source{}, &fileError{place: name + ":1:1", cause: err}
+	}
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		if !dump.IsState(data) {
+			return scenario.Source{}, fmt.Errorf("%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s",
+				name, wanted)
+		}
+		name = filepath.Clean(name) // removes a trailing slash
+	}
+	if unsealed, sealed, err := drill.Unseal(name, data); sealed {
+		return unsealed, err
+	}
+	return scenario.Source{Name: name, Data: data, Open: openerIn(filepath.Dir(name))}, nil
+}
+
+// openerIn returns a function that reads files in a folder. It follows symbolic links, but never out of the folder.
+func openerIn(folder string) func(name string) ([]byte, error) {
+	return func(name string) ([]byte, error) {
+		root, err := os.OpenRoot(folder)
+		if err != nil {
+			return nil, err
+		}
+		defer root.Close()
+		data, err := files.In(root.FS(), path.Clean(name), files.Most)
+		if err != nil {
+			return nil, errors.New(files.Reason(err))
+		}
+		return data, nil
+	}
+}
+
+// Topology returns the built-in topology with the given name, or the topology in the cluster section of a file.
+func Topology(nameOrPath string) (*scenario.Topology, error) {
+	if scenario.IsTopology(nameOrPath) {
+		return scenario.NamedTopology(nameOrPath)
+	}
+	if !IsFile(nameOrPath) {
+		return nil, fmt.Errorf("unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
+			nameOrPath, scenario.SuggestTopologies(nameOrPath))
+	}
+	file, err := ReadFile(nameOrPath, "a file with a section cluster:")
+	if err != nil {
+		return nil, err
+	}
+	topology, err := scenario.ParseTopology(file)
+	if err != nil {
+		return nil, err
+	}
+	topology.Name = nameOrPath
+	return topology, nil
+}
+
+// Settings parses NAME=VALUE pairs as --set takes them. If the value of topology is a path, it is replaced by the
+// cluster section of that file. Giving one name two different values is an error.
+func Settings(pairs []string) ([]scenario.Param, error) {
+	var params []scenario.Param
+	for _, pair := range pairs {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--set: %q, want param=value", pair)
+		}
+		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFile(value) {
+			topology, err := Topology(value)
+			if err != nil {
+				return nil, err
+			}
+			value = topology.Value
+		}
+		for _, earlier := range params {
+			if earlier.Name == name && earlier.Value != value {
+				return nil, fmt.Errorf("--set: %s is set twice; to try several values, use ksim sweep with --set %[1]s=A,B", name)
+			}
+		}
+		params = append(params, scenario.Param{Name: name, Value: value})
+	}
+	return params, nil
+}

@@ -1,0 +1,142 @@
+// Package ksim simulates Kubernetes clusters, deterministically and in virtual time: machines, the network, etcd, the
+// control plane and kubelets. Minutes of a cluster's life take a fraction of a second.
+//
+// [Load] or [Parse] reads a scenario. [Run] runs its steps and judges its expectations. [Start] instead returns its
+// cluster for the caller to drive. With either, a [Controller] of your own can run inside the simulation. To test a
+// program that uses client-go and needs real ports, use the package ksim/simtest.
+//
+// The same version of ksim, scenario, options and sequence of calls always give the same results. Simulations share no
+// state, so any number of them may run in parallel goroutines.
+//
+// Importing the package does not change the process: it registers no flags or signal handlers, and configures neither
+// the garbage collector nor logging. Simulations allocate a lot, so a higher GOGC makes them faster.
+package ksim
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"ksim/internal/load"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+)
+
+// Scenario describes a cluster, its workloads, the steps that happen to it and what is expected of it. It is immutable,
+// and may be used for any number of simulations at the same time.
+type Scenario struct{ handle }
+
+type handle = load.Handle
+
+// Load reads a scenario. nameOrPath is one of:
+//
+//   - the name of a built-in scenario, as "ksim list --all" prints it;
+//   - "sandbox", an empty cluster of three control plane nodes and three workers, or "playground", which also has a web
+//     application and traffic;
+//   - the path of a scenario file, of Kubernetes manifests, or of a dump of a real cluster.
+//
+// Each setting is NAME=VALUE as for the flag --set, such as "workers=5" or "tolerationSeconds=60"; see "ksim help
+// settings". A changed built-in scenario keeps its expectations, as with the flag --expect. They were written for the
+// original settings, so [Result.Passed] then tells whether they still hold.
+//
+// The error lists the mistakes in the file with line and column, or says which name or setting is wrong. For a missing
+// file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused.
+func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
+	defer catchPanic(&err)
+	file, err := load.Find(nameOrPath)
+	if err != nil {
+		return nil, err
+	}
+	if file.Builtin {
+		file.Vetted = true
+		file.Mode = scenario.JudgedVariant
+	}
+	return parse(file, settings)
+}
+
+// Parse is like [Load] for the contents of a file, which errors call scenario.yaml. The scenario cannot refer to other
+// files, so its manifests must be inline.
+func Parse(data []byte, settings ...string) (s *Scenario, err error) {
+	defer catchPanic(&err)
+	// The scenario reads its text again for each seed, and the caller may reuse the slice.
+	file := scenario.Source{Name: "scenario.yaml", Data: append([]byte(nil), data...)}
+	_, file.Sealed, _ = drill.Unseal(file.Name, file.Data)
+	return parse(file, settings)
+}
+
+func parse(file scenario.Source, settings []string) (*Scenario, error) {
+	if file.Sealed {
+		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", file.Name)
+	}
+	if drill.IsExam(file.Data) {
+		return nil, fmt.Errorf("%s is an exam of several drills, not a scenario", file.Name)
+	}
+	params, err := load.Settings(settings)
+	if err != nil {
+		return nil, err
+	}
+	var parsed *scenario.Scenario
+	if scenario.IsManifest(file.Data) {
+		parsed, err = scenario.FromObjects([]scenario.Source{file}, nil, params...)
+	} else {
+		parsed, err = scenario.Parse(file, params...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Scenario{load.Wrap(parsed)}, nil
+}
+
+// Options configure a simulation. The zero value is ready to use.
+type Options struct {
+	// Seed determines every random choice, such as latencies and election timeouts. 0 means the scenario's own seed.
+	Seed uint64
+	// Controllers run inside the simulation, from time zero on.
+	Controllers []Controller
+	// ExecTimeout is the virtual time after which [Cluster.Exec] interrupts a command. 0 means one hour.
+	ExecTimeout time.Duration
+}
+
+// check validates the arguments of Run and Start, and returns the parsed scenario.
+func check(s *Scenario, o Options) (*scenario.Scenario, error) {
+	if s == nil || load.Unwrap(s) == nil {
+		return nil, errors.New("no scenario: get one from Load or Parse")
+	}
+	if o.ExecTimeout < 0 || o.ExecTimeout > scenario.MaxLength {
+		return nil, fmt.Errorf("invalid ExecTimeout %v: want 0 to %v", o.ExecTimeout, scenario.MaxLength)
+	}
+	parsed := load.Unwrap(s)
+	return parsed, checkControllers(o.Controllers, parsed.Spec)
+}
+
+// newRun builds the cluster of a scenario. The run calls stopped about every thousand events, and fails with
+// runner.ErrInterrupted once that returns true.
+func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.Run, error) {
+	options := runner.Options{Progress: func(time.Duration) bool { return !stopped() }}
+	if o.Seed != 0 {
+		options.Seed = &o.Seed
+	}
+	return runner.NewRun(s, options)
+}
+
+// prepare brings a run to time zero, and starts the caller's controllers.
+func prepare(run *runner.Run, o Options) error {
+	if err := run.Prepare(); err != nil {
+		return err
+	}
+	run.Kernel.Outside(func() {
+		for _, controller := range o.Controllers {
+			install(run.Cluster, controller)
+		}
+	})
+	return nil
+}
+
+// catchPanic, when deferred, turns a panic into an error, so that a bug in ksim does not end the caller's program.
+func catchPanic(err *error) {
+	if value := recover(); value != nil {
+		*err = fmt.Errorf("internal error of ksim: %v\n%s", value, debug.Stack())
+	}
+}

@@ -1,0 +1,158 @@
+package ksim
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"ksim/internal/scenario/runner"
+)
+
+// Result is the outcome of [Run]. Its times are virtual and count from time zero: the moment when the cluster is ready
+// and the scenario's manifests are applied.
+type Result struct {
+	Passed   bool          // every expectation held, and every step ended as the scenario says
+	Seed     uint64        // the seed that was used
+	Duration time.Duration // the length of the run
+	Digest   string        // a hash of all events; equal for runs that repeat each other
+
+	Steps        []Step        // the steps that began, in order
+	Expectations []Expectation // the scenario's, followed by a failed one for each step that went wrong
+	Traffic      []Traffic     // one for each entry of the scenario's traffic section
+	Events       []Event       // in the order of time, without heartbeats and other routine
+}
+
+// Step is a step of a scenario that has been run.
+type Step struct {
+	Name    string
+	Command string
+	At      time.Duration // when it began
+	Output
+}
+
+// Output is what a command has printed, and how it ended.
+type Output struct {
+	Stdout   string
+	Stderr   string
+	ExitCode int // -1 if the command has not ended
+}
+
+// Expectation is the verdict on one expectation of a scenario.
+type Expectation struct {
+	Name   string
+	Passed bool
+	At     time.Duration // when the verdict was reached
+	Detail string        // the evidence, worded for people
+}
+
+// Traffic summarizes the requests of one simulated client.
+type Traffic struct {
+	Name          string
+	OK            int           // the number of requests that succeeded
+	Failed        int           // the number of requests that failed or timed out
+	LongestOutage time.Duration // the longest time without a successful request
+	// Latencies of the successful requests; 0 if there were none.
+	P50, P90, P99, Max time.Duration
+}
+
+// Event is something that happened in a simulation. It is not an Event object of the Kubernetes API.
+type Event struct {
+	ID        uint64        // increases with time, but has gaps
+	Cause     uint64        // the ID of the event that led to this one, or 0
+	At        time.Duration // negative while the cluster was being set up
+	Machine   string        // such as "cp-1"; may be empty
+	Component string        // such as "kube-scheduler"; may be empty
+	Reason    string        // such as "MachineCrashed"
+	Object    string        // such as "pod/default/web-1"
+	Message   string        // worded for people; may change between versions of ksim
+}
+
+// Run runs a scenario to its end and judges its expectations, as the command "ksim run" does.
+//
+// A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
+// scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
+// invalid arguments, a panic in a [Controller], or a bug in ksim.
+func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error) {
+	defer catchPanic(&err)
+	if ctx == nil {
+		return nil, errors.New("the context is nil")
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	parsed, err := check(s, o)
+	if err != nil {
+		return nil, err
+	}
+	run, err := newRun(parsed, o, func() bool { return ctx.Err() != nil })
+	if err != nil {
+		return nil, err
+	}
+	defer func() { run.Kernel.Close() }() // preparing may replace the kernel
+
+	err = prepare(run, o)
+	for err == nil && !run.Ended() {
+		err = run.Step()
+	}
+	if err == nil {
+		return newResult(run.Finish()), nil
+	}
+	if errors.Is(err, runner.ErrInterrupted) {
+		return nil, ctx.Err()
+	}
+	if neverBegan := run.GiveUp(err); neverBegan != nil {
+		return newResult(neverBegan), nil
+	}
+	return nil, err
+}
+
+func newResult(from *runner.Result) *Result {
+	result := &Result{
+		Passed:   from.Verdict == runner.Pass,
+		Seed:     from.Seed,
+		Duration: time.Duration(from.Duration),
+		Digest:   from.Digest,
+		Events:   newEvents(from.Events),
+	}
+	for _, step := range from.Steps {
+		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: newOutput(step)})
+	}
+	for _, e := range from.Expectations {
+		result.Expectations = append(result.Expectations,
+			Expectation{Name: e.Name, Passed: e.Verdict == runner.Pass, At: e.T, Detail: e.Detail})
+	}
+	for _, t := range from.Traffic {
+		result.Traffic = append(result.Traffic, Traffic{
+			Name:          t.Name,
+			OK:            t.OK,
+			Failed:        t.Failed,
+			LongestOutage: t.LongestOutage,
+			P50:           t.P50,
+			P90:           t.P90,
+			P99:           t.P99,
+			Max:           t.Max,
+		})
+	}
+	return result
+}
+
+func newOutput(step runner.StepResult) Output {
+	return Output{Stdout: step.Stdout, Stderr: step.Stderr, ExitCode: step.Exit}
+}
+
+func newEvents(from []runner.EventResult) []Event {
+	events := make([]Event, len(from))
+	for i, e := range from {
+		events[i] = Event{
+			ID:        e.Seq,
+			Cause:     e.Cause,
+			At:        time.Duration(e.T),
+			Machine:   e.Machine,
+			Component: e.Component,
+			Reason:    e.Reason,
+			Object:    e.Object,
+			Message:   e.Message,
+		}
+	}
+	return events
+}
