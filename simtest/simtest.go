@@ -8,29 +8,37 @@
 //		cluster.Run("fault crash cp-1")
 //	}
 //
-// It does what the command ksim test does. docs/clients.md says how another module imports it.
+// It does what the command ksim test does. Tests that need no real ports are faster and deterministic with the package
+// ksim. docs/clients.md says how another module imports it.
 package simtest
 
 import (
 	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"k8s.io/utils/ptr"
+
+	"ksim"
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
+	"ksim/internal/load"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/ui/cli"
 	"ksim/sim/shell"
 )
 
 // Options say which cluster to start.
 type Options struct {
-	// Scenario is a built-in scenario or a file. Its steps happen while the test runs, and its expectations are judged
-	// when the test ends. "": three control plane nodes and three workers.
+	// Scenario is a name or a path, as for [ksim.Load], and may end with a time to begin at: "quorum-loss@2m". Its steps
+	// happen while the test runs, and its expectations are judged when the test ends. The default is "sandbox", which has
+	// three control plane nodes and three workers.
 	Scenario string
-	Set      []string // parameters or fields of the cluster, as for --set: workers=6
+	Set      []string // settings as for [ksim.Load], such as "workers=6"
+	Seed     uint64   // as in [ksim.Options]; 0 means the scenario's own seed
 	// Speed is the number of virtual seconds in a real one; 0 means 1. With OnDemand, time passes only while a client or a
 	// command waits, as at --speed 0.
 	Speed float64
@@ -55,16 +63,14 @@ type Cluster struct {
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
-	driver := &cli.Driver{Request: cli.Request{Set: o.Set, Expect: true}}
-	in, err := driver.Live(cmp.Or(o.Scenario, "sandbox"), o.Speed >= 0)
+	var err error
+	c.session, err = openSession(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	in.Moment.Script, in.Moment.Untold, in.Moment.Judged = true, true, true
-	if c.session, err = driver.Open(in); err != nil {
-		t.Fatal(err)
-	}
-	if c.server, err = serve.Listen(c.session, ""); err != nil {
+	c.server, err = serve.Listen(c.session, "")
+	if err != nil {
+		c.session.Close()
 		t.Fatal(err)
 	}
 	c.Kubeconfig, c.Env = c.server.Folder.Kubeconfig, c.server.Folder.ForTests()
@@ -91,6 +97,35 @@ func Start(t testing.TB, o Options) *Cluster {
 		c.end(o.Save)
 	})
 	return c
+}
+
+// openSession loads the scenario, and runs it up to the time that its link names.
+func openSession(o Options) (*session.Session, error) {
+	moment, err := session.ParseMoment(cmp.Or(o.Scenario, "sandbox"))
+	if err != nil {
+		return nil, err
+	}
+	options := moment.Options
+	options.Set = slices.Concat(options.Set, o.Set)
+	loaded, err := ksim.Load(options.Word, options.Set...)
+	if err != nil {
+		return nil, err
+	}
+	// Clients compare the times in objects with their own clock, so a cluster that runs in real time gets the real date.
+	// A scenario that sets the clock or replays recorded clients keeps its own.
+	if parsed := load.Unwrap(loaded); o.Speed >= 0 && parsed.Cluster.Clock.IsZero() && parsed.Messages == nil {
+		options.Set = append(options.Set, "clock="+time.Now().Add(-options.At).UTC().Format(time.RFC3339))
+		loaded, err = ksim.Load(options.Word, options.Set...)
+		if err != nil {
+			return nil, err
+		}
+	}
+	parsed := load.Unwrap(loaded)
+	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.OwnSeed, parsed.OwnSeed()))
+	options.Script = true
+	options.Untold = true
+	options.Judged = true
+	return session.New(parsed, options)
 }
 
 func (c *Cluster) end(save string) {

@@ -1,0 +1,91 @@
+package session
+
+import (
+	"fmt"
+	"math"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"ksim/internal/scenario"
+)
+
+// Moment is a parsed link to a session: quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss at 7:12, with
+// seed 3 and the parameter outage set to 2m. Only the name is required. Session.Link writes such links.
+type Moment struct {
+	Options         // Word, At, Set and Acts are filled in
+	Timed   bool    // the link has a time
+	OwnSeed *uint64 // nil if the link has no seed
+}
+
+// ScenarioIn returns the name or path of the scenario in a link. If a file has the whole link as its name, the link
+// means that file.
+func ScenarioIn(link string) string {
+	if _, err := os.Stat(link); err == nil {
+		return link
+	}
+	name, _, _ := strings.Cut(link, "?")
+	if i := strings.LastIndexByte(name, '@'); i > 0 {
+		return name[:i]
+	}
+	return name
+}
+
+// ParseMoment parses a link. It does not check that the scenario or its parameters exist.
+func ParseMoment(link string) (Moment, error) {
+	var m Moment
+	m.Word = ScenarioIn(link)
+	at, query, _ := strings.Cut(link[len(m.Word):], "?")
+	if at != "" {
+		clock, ok := scenario.ReadClock(at[1:])
+		if !ok || clock > scenario.MaxLength {
+			return Moment{}, fmt.Errorf("%s: %q is not a time up to %s; want a time such as 7:12 or 90s after the @",
+				link, at[1:], scenario.Duration(scenario.MaxLength))
+		}
+		m.At = clock
+		m.Timed = true
+	}
+	for setting := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
+		if err := m.addSetting(unescape(setting)); err != nil {
+			return Moment{}, fmt.Errorf("%s: %w", link, err)
+		}
+	}
+	return m, nil
+}
+
+// addSetting records one NAME=VALUE pair of a link's query.
+func (m *Moment) addSetting(setting string) error {
+	name, value, ok := strings.Cut(setting, "=")
+	if !ok || name == "" {
+		return fmt.Errorf("%q, want param=value after the ?, and & between several", setting)
+	}
+	switch name {
+	case "do":
+		act, err := ParseAct(value)
+		if err != nil {
+			return fmt.Errorf("do: %w", err)
+		}
+		m.Acts = append(m.Acts, act)
+	case "seed":
+		seed, err := strconv.ParseUint(value, 10, 64)
+		if err != nil {
+			return fmt.Errorf("seed: %q, want a whole number from 0 to %d", value, uint64(math.MaxUint64))
+		}
+		m.OwnSeed = &seed
+	default:
+		m.Set = append(m.Set, setting)
+	}
+	return nil
+}
+
+var percentEscape = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
+
+// unescape decodes the percent escapes of URLs. Any other percent sign stands for itself, as in loss=5%.
+func unescape(text string) string {
+	return percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
+		plain, _ := url.PathUnescape(escape) // cannot fail: the pattern matches only valid escapes
+		return plain
+	})
+}
