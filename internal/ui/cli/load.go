@@ -2,52 +2,26 @@ package cli
 
 import (
 	"cmp"
-	"embed"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"math"
-	"net/url"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
-	"ksim/internal/host/files"
 	"ksim/internal/live/session"
+	"ksim/internal/load"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
 )
 
-// clusters are those of ksim play and ksim shell without a scenario. They have names, too, so that a moment of them can
-// be opened.
-//
-//go:embed clusters/*.yaml
-var clusters embed.FS // never written to
-
 // Find reads the scenario that a word names: a built-in scenario or a file.
-func Find(word string) (scenario.Source, error) {
-	if slices.Contains(scenario.Builtins(), word) {
-		return scenario.Builtin(word)
-	}
-	if IsFile(word) {
-		return ReadFile(word, "a scenario file")
-	}
-	text, err := clusters.ReadFile("clusters/" + word + ".yaml")
-	if err != nil {
-		return scenario.Source{}, fmt.Errorf("%w (or name a file)", scenario.UnknownScenario(word))
-	}
-	return scenario.Source{Name: word, Data: text}, nil
-}
+func Find(word string) (scenario.Source, error) { return load.Find(word) }
 
 // HasObjects reports whether a word names a readable file with Kubernetes objects.
 func HasObjects(word string) bool {
@@ -56,52 +30,10 @@ func HasObjects(word string) bool {
 }
 
 // IsFile reports whether a word means a file, and no built-in scenario: there is such a file, or the word looks so.
-func IsFile(word string) bool {
-	_, err := os.Stat(word)
-	looksLikePath := strings.ContainsRune(word, filepath.Separator) || strings.Contains(filepath.Base(word), ".")
-	return (err == nil || looksLikePath && word != "") && !slices.Contains(scenario.Builtins(), word)
-}
+func IsFile(word string) bool { return load.IsFile(word) }
 
 // ReadFile reads a file that was named on the command line, or the Kubernetes objects in the files of a folder.
-func ReadFile(word, wanted string) (scenario.Source, error) {
-	data, err := files.Read(word, files.Most)
-	if errors.Is(err, fs.ErrNotExist) { // it has no place
-		return scenario.Source{}, fmt.Errorf("%s: %s", word, files.Reason(err))
-	}
-	if err != nil {
-		return scenario.Source{}, fmt.Errorf("%s:1:1: %s", word, files.Reason(err))
-	}
-	if info, err := os.Stat(word); err == nil && info.IsDir() {
-		if !dump.IsState(data) {
-			return scenario.Source{}, fmt.Errorf("%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s",
-				word, wanted)
-		}
-		word = filepath.Clean(word) // without a slash at the end
-	}
-	if from, sealed, err := drill.Unseal(word, data); sealed {
-		if err != nil {
-			return scenario.Source{}, err
-		}
-		return from, nil
-	}
-	return scenario.Source{Name: word, Data: data, Open: beside(word)}, nil
-}
-
-// beside reads files of the scenario's folder, links followed, and none outside it.
-func beside(scenario string) func(string) ([]byte, error) {
-	return func(name string) ([]byte, error) {
-		folder, err := os.OpenRoot(filepath.Dir(scenario))
-		if err != nil {
-			return nil, err
-		}
-		defer folder.Close()
-		data, err := files.In(folder.FS(), path.Clean(name), files.Most)
-		if err != nil {
-			return nil, errors.New(files.Reason(err))
-		}
-		return data, nil
-	}
-}
+func ReadFile(word, wanted string) (scenario.Source, error) { return load.ReadFile(word, wanted) }
 
 // Input is a scenario to run: one named by an argument, or one made from several files with Kubernetes objects.
 type Input struct {
@@ -173,7 +105,7 @@ func (r *Request) read(word string) (Input, error) {
 // parse builds the scenario from the files that were read.
 func (in *Input) parse(r *Request) error {
 	in.set = r.Set
-	params, err := paramsOf(slices.Concat(in.Moment.Set, r.Set))
+	params, err := load.Settings(slices.Concat(in.Moment.Set, r.Set))
 	if err != nil {
 		return err
 	}
@@ -261,32 +193,6 @@ func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
 	}
 }
 
-// paramsOf reads param=value. A topology may be a file: then its section cluster is the value.
-func paramsOf(set []string) (params []scenario.Param, err error) {
-	for _, setting := range set {
-		name, value, ok := strings.Cut(setting, "=")
-		if !ok || name == "" {
-			return nil, fmt.Errorf("--set: %q, want param=value", setting)
-		}
-		if name == "topology" && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") &&
-			IsFile(value) {
-			topology, err := findTopology(value)
-			if err != nil {
-				return nil, err
-			}
-			value = topology.Value
-		}
-		for _, earlier := range params {
-			if earlier.Name == name && earlier.Value != value {
-				return nil, fmt.Errorf("--set: %s is set twice; to try several values, "+
-					"use ksim sweep with --set %[1]s=A,B", name)
-			}
-		}
-		params = append(params, scenario.Param{Name: name, Value: value})
-	}
-	return params, nil
-}
-
 // CheckDrill returns an error if the scenario is not a drill.
 func (in *Input) CheckDrill() error {
 	if !drill.Is(in.Scenario) {
@@ -324,33 +230,11 @@ func Replaces(path string, read []string) string {
 	return ""
 }
 
-// findTopology returns the built-in topology of that name, or that of a file with a section cluster.
-func findTopology(word string) (*scenario.Topology, error) {
-	if scenario.IsTopology(word) {
-		return scenario.NamedTopology(word)
-	}
-	if !IsFile(word) {
-		return nil, fmt.Errorf(
-			"unknown topology %q%s; ksim topology list shows all (or name a file with a section cluster:)",
-			word, scenario.SuggestTopologies(word))
-	}
-	from, err := ReadFile(word, "a file with a section cluster:")
-	if err != nil {
-		return nil, err
-	}
-	t, err := scenario.ParseTopology(from)
-	if err != nil {
-		return nil, err
-	}
-	t.Name = word
-	return t, nil
-}
-
 // Topologies loads the topologies that the words name. Its error lists the problems of all of them.
 func Topologies(words []string) (all []*scenario.Topology, err error) {
 	var wrong []error
 	for _, word := range words {
-		t, err := findTopology(word)
+		t, err := load.Topology(word)
 		all = append(all, t)
 		wrong = append(wrong, err)
 	}
@@ -374,69 +258,17 @@ func Examined(words []string) (all []*story.Topology, err error) {
 
 // Moment is a scenario as it is named on the command line: quorum-loss@7:12?seed=3&outage=2m means the scenario
 // quorum-loss at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required.
-type Moment struct {
-	session.Options         // that open it; Word is the name of a built-in scenario, or a file
-	Timed           bool    // the word has a time
-	OwnSeed         *uint64 // nil: the word has none
-}
+type Moment session.Moment
 
 // ScenarioIn returns the name or the file of the scenario, without time and parameters. If there is a file that is
 // called like the whole word, the word means the file.
-func ScenarioIn(word string) string {
-	if _, err := os.Stat(word); err == nil {
-		return word
-	}
-	name, _, _ := strings.Cut(word, "?")
-	if i := strings.LastIndexByte(name, '@'); i > 0 {
-		return name[:i]
-	}
-	return name
-}
+func ScenarioIn(word string) string { return session.ScenarioIn(word) }
 
 // MomentOf parses a word such as quorum-loss@7:12?seed=3.
-func MomentOf(word string) (m Moment, err error) {
-	m.Word = ScenarioIn(word)
-	at, settings, _ := strings.Cut(word[len(m.Word):], "?")
-	if m.Timed = at != ""; m.Timed {
-		var ok bool
-		m.At, ok = scenario.ReadClock(at[1:])
-		if !ok || m.At > scenario.MaxLength {
-			return Moment{}, fmt.Errorf("%s: %q is not a time up to %s; want a time such as 7:12 or 90s "+
-				"after the @", word, at[1:], scenario.Duration(scenario.MaxLength))
-		}
-	}
-	for setting := range strings.FieldsFuncSeq(settings, func(r rune) bool { return r == '&' }) {
-		setting = escaped.ReplaceAllStringFunc(setting, func(escape string) string {
-			plain, _ := url.PathUnescape(escape) // it is one
-			return plain
-		})
-		key, value, ok := strings.Cut(setting, "=")
-		if !ok || key == "" {
-			return Moment{}, fmt.Errorf("%s: %q, want param=value after the ?, and & between several", word, setting)
-		}
-		switch key {
-		case "do":
-			act, err := session.ParseAct(value)
-			if err != nil {
-				return Moment{}, fmt.Errorf("%s: do: %v", word, err)
-			}
-			m.Acts = append(m.Acts, act)
-		case "seed":
-			seed, err := strconv.ParseUint(value, 10, 64)
-			if err != nil {
-				return Moment{}, fmt.Errorf("%s: seed: %q, want a whole number from 0 to %d",
-					word, value, uint64(math.MaxUint64))
-			}
-			m.OwnSeed = &seed
-		default:
-			m.Set = append(m.Set, setting)
-		}
-	}
-	return m, nil
+func MomentOf(word string) (Moment, error) {
+	moment, err := session.ParseMoment(word)
+	return Moment(moment), err
 }
-
-// escaped matches a character as URLs have it. Another % is one.
-var escaped = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
 
 // add sets what another word says, too.
 func (m *Moment) add(other Moment) {
