@@ -131,8 +131,10 @@ func (c *Cluster) installStaticPods(h *host) {
 			}
 		}
 		for _, server := range servers {
-			i.until(server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: metav1.NamespaceSystem,
-				Name: "extension-apiserver-authentication"})
+			// The controller manager exits if this lookup is refused. The administrator is no stand-in for it: as a
+			// member of system:masters (before v1.29), it is let in before the server has loaded its roles.
+			i.untilAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
+				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})
 		}
 		for _, pod := range managers {
 			if !h.machine.Disk().Exists(pod.Path()) {
@@ -179,9 +181,12 @@ func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 	})
 }
 
-// until sends a request again and again until a server has accepted it.
-func (i *installer) until(server string, r *api.Request) {
-	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: "kubernetes-admin",
+// until repeats a request as the administrator until a server has accepted it.
+func (i *installer) until(server string, r *api.Request) { i.untilAs("kubernetes-admin", server, r) }
+
+// untilAs repeats a request as the given user until a server has accepted it.
+func (i *installer) untilAs(user, server string, r *api.Request) {
+	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: user,
 		UserAgent: "kubeadm/" + i.cluster.release.Version()})
 	r.Within = 10 * time.Second
 	for {
