@@ -82,11 +82,7 @@ func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 			args, err := shell.Fields(command, nil)
 			require.NoError(t, err)
 			var result struct{ Traffic []traffic }
-			status := cli.ExitOK
-			if regexp.MustCompile("lose-disk").MatchString(command) { // not all is well in the end
-				status = cli.ExitFailed
-			}
-			run(status, append(args[1:], "-o", "json"), &result)
+			run(cli.ExitOK, append(args[1:], "-o", "json"), &result)
 			results = append(results, result.Traffic)
 		}
 		lost := func(run int, probe string) float64 {

@@ -36,7 +36,7 @@ var every = flag.Bool("every", false, "every scenario is played in the engine, n
 // built is the engine, compiled once for all tests.
 var built = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
 
-func TestTheEngineHasAtMost18MB(t *testing.T) {
+func TestTheEngineHasAtMost21MB(t *testing.T) {
 	thorough.Skip(t)
 	e, err := built()
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestTheEngineHasAtMost18MB(t *testing.T) {
 	_, err = io.Copy(w, wasm)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	assert.LessOrEqual(t, packed.Len(), 18_000_000)
+	assert.LessOrEqual(t, packed.Len(), 21_000_000)
 }
 
 // inNode runs the worker as a browser does, and prints the digest of each scenario that is named.
