@@ -244,7 +244,11 @@ func (t *tracker) closes(o *condition.Observer, now time.Duration) {
 			t.becameTrue(now)
 			return
 		}
-		t.decide(Fail, now, "not by %s%s%s", scenario.Clock(now), t.why(o), map[bool]string{false: ", wanted " + t.span()}[t.endless])
+		wanted := ""
+		if !t.endless {
+			wanted = ", wanted " + t.span()
+		}
+		t.decide(Fail, now, "not by %s%s%s", scenario.Clock(now), t.why(o), wanted)
 	case "always":
 		t.decide(Pass, now, "from %s to %s%s", scenario.Clock(t.window.From), scenario.Clock(now), t.seen(o))
 	case "never":
