@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"ksim/sim"
 	"ksim/sim/raft/logline"
@@ -20,7 +22,7 @@ type outcome struct {
 }
 
 // apply applies committed entries in order. While the database is being committed or defragmented they wait.
-func (s *Server) apply(entries []pb.Entry) {
+func (s *Server) apply(entries []*pb.Entry) {
 	if s.blocked {
 		if len(s.unapplied) == 0 {
 			s.backend.waiting = s.kernel.Now()
@@ -29,16 +31,15 @@ func (s *Server) apply(entries []pb.Entry) {
 		return
 	}
 	s.commitDue()
-	for i := range entries {
-		e := &entries[i]
-		if e.Index <= s.applied {
+	for _, e := range entries {
+		if e.GetIndex() <= s.applied {
 			continue
 		}
 		s.applyEntry(e)
 		if !s.scope.Alive() {
 			return
 		}
-		s.applied, s.appliedAt = e.Index, e.Term
+		s.applied, s.appliedAt = e.GetIndex(), e.GetTerm()
 	}
 	if len(entries) > 0 {
 		s.backend.written(s)
@@ -49,7 +50,7 @@ func (s *Server) apply(entries []pb.Entry) {
 
 func (s *Server) applyEntry(e *pb.Entry) {
 	switch {
-	case e.Type == pb.EntryConfChange:
+	case e.GetType() == pb.EntryConfChange:
 		s.applyConfChange(e)
 	case len(e.Data) == 0: // a new leader's first entry, or a configuration change that raft refused
 		s.reads.firstCommitInTerm()
@@ -58,7 +59,7 @@ func (s *Server) applyEntry(e *pb.Entry) {
 			s.proposeClusterVersion()
 		}
 	default:
-		id, request := s.entries.decode(e.Index, e.Data)
+		id, request := s.entries.decode(e.GetIndex(), e.Data)
 		wanted := s.proposals.waits(id)
 		if !wanted && readsOnly(request) {
 			return
@@ -278,12 +279,12 @@ func encodeContext(c memberContext) []byte {
 func (s *Server) applyConfChange(e *pb.Entry) {
 	s.process.Stir()
 	cc := &pb.ConfChange{}
-	err := cc.Unmarshal(e.Data)
-	sim.Assert(err == nil, "configuration change %d: %v", e.Index, err)
+	err := proto.Unmarshal(e.Data, cc)
+	sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	if err := s.validateConfChange(cc); err != nil {
-		cc.NodeID = 0 // raft.None: the change has no effect
+		cc.NodeId = new(etcdraft.None) // makes the change a no-op
 		s.confState = s.node.ApplyConfChange(cc)
-		s.proposals.finish(cc.ID, outcome{nil, err})
+		s.proposals.finish(cc.GetId(), outcome{nil, err})
 		return
 	}
 	s.confState = s.node.ApplyConfChange(cc)
@@ -291,23 +292,23 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 	var about memberContext
 	if len(cc.Context) > 0 {
 		err := json.Unmarshal(cc.Context, &about)
-		sim.Assert(err == nil, "configuration change %d: %v", e.Index, err)
+		sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	}
 	s.changeMembership(cc, about)
 	s.raftLog.confState = s.confState
-	s.proposals.finish(cc.ID, outcome{s.cluster.list(), nil})
-	if cc.Type == pb.ConfChangeRemoveNode && cc.NodeID == s.id {
+	s.proposals.finish(cc.GetId(), outcome{s.cluster.list(), nil})
+	if cc.GetType() == pb.ConfChangeRemoveNode && cc.GetNodeId() == s.id {
 		s.leaveCluster()
 	}
 }
 
 // validateConfChange is ValidateConfigurationChange: the last check, when the change is applied.
 func (s *Server) validateConfChange(cc *pb.ConfChange) error {
-	id := cc.NodeID
+	id := cc.GetNodeId()
 	if s.cluster.removed[id] {
 		return ErrMemberNotFound
 	}
-	switch cc.Type {
+	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
 		var about memberContext
 		_ = json.Unmarshal(cc.Context, &about) // checked when it is applied
@@ -329,9 +330,9 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 }
 
 func (s *Server) changeMembership(cc *pb.ConfChange, about memberContext) {
-	id := cc.NodeID
+	id := cc.GetNodeId()
 	s.cluster.changes++
-	switch cc.Type {
+	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
 		if about.IsPromote {
 			s.cluster.members.find(id).IsLearner = false

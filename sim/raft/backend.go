@@ -54,7 +54,7 @@ func (s *Server) unblock() {
 	entries, later := s.unapplied, s.watches.later
 	s.unapplied, s.watches.later = nil, nil
 	if took := s.kernel.Now().Sub(s.backend.waiting); len(entries) > 0 && took > slowApply {
-		s.logSlowApply(&entries[0], took)
+		s.logSlowApply(entries[0], took)
 	}
 	s.apply(entries)
 	for _, serve := range later {

@@ -117,8 +117,8 @@ func (d *Database) WithoutHash() *Database {
 }
 
 // metadata is the database as a raft snapshot.
-func (d *Database) metadata() pb.SnapshotMetadata {
-	return pb.SnapshotMetadata{ConfState: *d.confState, Index: d.index, Term: d.term}
+func (d *Database) metadata() *pb.SnapshotMetadata {
+	return &pb.SnapshotMetadata{ConfState: d.confState, Index: new(d.index), Term: new(d.term)}
 }
 
 // restored makes the database that etcdutl snapshot restore writes for a new cluster.

@@ -35,8 +35,9 @@ func (g *group) askVote(voter, candidate int, term uint64) {
 	s := g.server(voter)
 	last, err := s.raftLog.Term(s.raftLog.last())
 	require.NoError(g.t, err)
-	s.step(&pb.Message{Type: pb.MsgVote, From: memberID([]string{"https://" + g.machines[candidate].Name + ":2380"},
-		"etcd-cluster"), To: s.id, Term: term, Index: s.raftLog.last(), LogTerm: last, Context: []byte("CampaignTransfer")})
+	from := memberID([]string{"https://" + g.machines[candidate].Name + ":2380"}, "etcd-cluster")
+	s.step(&pb.Message{Type: pb.MsgVote.Enum(), From: &from, To: new(s.id), Term: &term, Index: new(s.raftLog.last()),
+		LogTerm: &last, Context: []byte("CampaignTransfer")})
 }
 
 // A member that forgot its vote could give a second one in the same term, and the term could have two leaders. So the
@@ -49,7 +50,7 @@ func TestAVoteSurvivesAPowerCutAtTheMomentWhenItArrives(t *testing.T) {
 	asks := g.server(candidate)
 	term := asks.term + 10
 	g.askVote(voter, candidate, term)
-	g.until("a vote that arrives", func() bool { return asks.node.BasicStatus().Term == term })
+	g.until("a vote that arrives", func() bool { return asks.node.BasicStatus().GetTerm() == term })
 	for _, m := range g.machines {
 		m.PowerOff()
 	}
@@ -57,7 +58,7 @@ func TestAVoteSurvivesAPowerCutAtTheMomentWhenItArrives(t *testing.T) {
 	g.askVote(voter, rival, term)
 	g.run(100 * time.Millisecond)
 	state := g.server(voter).node.BasicStatus().HardState
-	require.Equal(t, []uint64{term, asks.id}, []uint64{state.Term, state.Vote})
+	require.Equal(t, []uint64{term, asks.id}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
 // Records that a snapshot makes superfluous are dropped from the log; the term and the vote are not among them.
@@ -71,7 +72,7 @@ func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
 	was := s.node.BasicStatus().HardState
-	require.NotZero(t, was.Vote)
+	require.NotZero(t, was.GetVote())
 	for i := range g.machines {
 		g.members[i].Signal(hardware.SIGKILL)
 	}
@@ -79,7 +80,7 @@ func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
 	g.restart(member)
 	g.until("a member that starts", func() bool { return g.server(member) != nil && g.server(member).node != nil })
 	state := g.server(member).node.BasicStatus().HardState
-	require.Equal(t, []uint64{was.Term, was.Vote}, []uint64{state.Term, state.Vote})
+	require.Equal(t, []uint64{was.GetTerm(), was.GetVote()}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
 // A request is acknowledged while one of three members still waits for its disk, and all power is cut at this moment.

@@ -231,8 +231,8 @@ func (c *serverCall) logIfSlow(err error) {
 
 // logSlowApply logs the entry that has waited for the database. Entries behind it wait before they are timed.
 func (s *Server) logSlowApply(e *pb.Entry, took time.Duration) {
-	if e.Type == pb.EntryNormal && len(e.Data) > 0 && e.Index > s.applied {
-		id, _ := s.entries.decode(e.Index, e.Data)
+	if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && e.GetIndex() > s.applied {
+		id, _ := s.entries.decode(e.GetIndex(), e.Data)
 		s.logTooLong(took, "", fmt.Sprintf("header:<ID:%d > ", id), nil)
 	}
 }

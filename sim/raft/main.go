@@ -10,6 +10,7 @@ import (
 
 	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -190,8 +191,7 @@ func (s *Server) restart(db *Database) error {
 		s.store.Restore(db.store)
 		s.cluster = db.cluster.clone()
 		s.alarms = slices.Clone(db.alarms)
-		at := db.metadata()
-		s.raftLog.restart(&at)
+		s.raftLog.restart(db.metadata())
 		s.applied, s.appliedAt, s.snapshotAt = db.index, db.term, db.index
 		s.confState = db.confState
 	}
@@ -202,12 +202,9 @@ func (s *Server) restart(db *Database) error {
 	s.id, s.cluster.id = content.metadata.member, content.metadata.cluster
 	s.raftLog.append(content.entries)
 	if state := content.state; !etcdraft.IsEmptyHardState(state) {
-		state.Commit = max(state.Commit, base)
-		if last := s.raftLog.last(); state.Commit > last {
-			state.Commit = last
-		}
-		s.raftLog.hardState = state
-		s.term, s.committed = state.Term, state.Commit
+		s.term = state.GetTerm()
+		s.committed = min(max(state.GetCommit(), base), s.raftLog.last())
+		s.raftLog.hardState = newHardState(s.term, state.GetVote(), s.committed)
 	}
 	if s.config.ForceNewCluster {
 		s.forceNewCluster()
@@ -220,23 +217,23 @@ func (s *Server) restart(db *Database) error {
 
 // forceNewCluster drops what is not committed and makes this member the only one (bootstrapRaftFromWALStandalone).
 func (s *Server) forceNewCluster() {
-	state := &s.raftLog.hardState
-	if etcdraft.IsEmptyHardState(*state) {
+	state := s.raftLog.hardState
+	if etcdraft.IsEmptyHardState(state) {
 		return
 	}
-	if last := s.raftLog.last(); state.Commit < last {
-		s.log.info("etcdserver/bootstrap.go:702", "discarding uncommitted WAL entries", "entry-index", state.Commit+1,
-			"commit-index-from-wal", state.Commit, "number-of-discarded-entries", last-state.Commit)
-		s.raftLog.truncate(state.Commit + 1)
+	if last := s.raftLog.last(); state.GetCommit() < last {
+		s.log.info("etcdserver/bootstrap.go:702", "discarding uncommitted WAL entries", "entry-index", state.GetCommit()+1,
+			"commit-index-from-wal", state.GetCommit(), "number-of-discarded-entries", last-state.GetCommit())
+		s.raftLog.truncate(state.GetCommit() + 1)
 	}
 	members := map[uint64]bool{s.id: true}
 	for _, m := range s.cluster.members {
 		members[m.ID] = true
 	}
-	for i := s.raftLog.first; i < s.raftLog.next; i++ {
-		e, cc := s.raftLog.at(i), &pb.ConfChange{}
-		if e.Type == pb.EntryConfChange && cc.Unmarshal(e.Data) == nil {
-			members[cc.NodeID] = cc.Type != pb.ConfChangeRemoveNode
+	for _, e := range s.raftLog.entries {
+		cc := &pb.ConfChange{}
+		if e.GetType() == pb.EntryConfChange && proto.Unmarshal(e.Data, cc) == nil {
+			members[cc.GetNodeId()] = cc.GetType() != pb.ConfChangeRemoveNode
 		}
 	}
 	ids := make([]uint64, 0, len(members))
@@ -246,32 +243,30 @@ func (s *Server) forceNewCluster() {
 		}
 	}
 	slices.Sort(ids)
-	var added []pb.Entry
+	var added []*pb.Entry
 	for _, id := range ids {
-		cc := &pb.ConfChange{Type: pb.ConfChangeRemoveNode, NodeID: id}
-		data, err := cc.Marshal()
+		data, err := proto.Marshal(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(id)})
 		sim.Assert(err == nil, "a configuration change cannot be encoded: %v", err)
-		added = append(added, pb.Entry{Type: pb.EntryConfChange, Term: state.Term,
-			Index: s.raftLog.last() + uint64(len(added)) + 1, Data: data})
+		added = append(added, &pb.Entry{Type: pb.EntryConfChange.Enum(), Term: state.Term,
+			Index: new(s.raftLog.last() + uint64(len(added)) + 1), Data: data})
 	}
 	s.raftLog.append(added)
-	state.Commit = s.raftLog.last()
 	s.committed = s.raftLog.last()
-	s.wal.rewrite(&walMetadata{s.id, s.cluster.id}, s.raftLog.slice(s.raftLog.first, s.raftLog.next),
-		*state)
+	s.raftLog.hardState = newHardState(state.GetTerm(), state.GetVote(), s.committed)
+	s.wal.rewrite(&walMetadata{s.id, s.cluster.id}, s.raftLog.entries, s.raftLog.hardState)
 	s.log.info("etcdserver/bootstrap.go:591", "forcing restart member", "cluster-id", logline.ID(s.cluster.id),
 		"local-member-id", logline.ID(s.id), "commit-index", s.committed)
 }
 
 // start opens the ports and starts raft.
 func (s *Server) start(content walContent, bootstrap bool) (err error) {
-	s.peers.server, s.peers.wire = s, wireOf(s.kernel)
+	s.peers.server = s
 	s.proposals = proposals{server: s}
 	s.entries = entriesOf(s.kernel)
 	s.onSynced = s.synced
 	s.reads.server, s.watches.server, s.serving.server = s, s, s
 	s.lessor = lessor{server: s, expiry: map[int64]sim.Time{}}
-	s.raftLog.snapshot = func() pb.Snapshot { return pb.Snapshot{Metadata: s.database().metadata()} }
+	s.raftLog.snapshot = func() *pb.Snapshot { return &pb.Snapshot{Metadata: s.database().metadata()} }
 	if err := s.listen(); err != nil {
 		return err
 	}
@@ -282,7 +277,7 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	if err != nil {
 		return err
 	}
-	s.elections, s.library = newElectionTimer(s.node, s.kernel, s.id), newLibraryMemory(s.node)
+	s.elections = newElectionTimer(s.node, s.kernel, s.id)
 	s.process.Publish(s)
 	s.process.OnTerm(s.terminate)
 	if bootstrap {

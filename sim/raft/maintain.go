@@ -260,7 +260,7 @@ func (s *Server) refuseUnhealthy(reply func(any, error), verb, peers, member str
 // configure proposes a change of the membership.
 func (s *Server) configure(reply func(any, error), kind pb.ConfChangeType, about memberContext,
 	answer func([]Member) any) {
-	cc := &pb.ConfChange{Type: kind, NodeID: about.ID}
+	cc := &pb.ConfChange{Type: kind.Enum(), NodeId: new(about.ID)}
 	if kind != pb.ConfChangeRemoveNode {
 		cc.Context = encodeContext(about)
 	}

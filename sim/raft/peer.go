@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"ksim/sim"
@@ -24,7 +23,6 @@ type peers struct {
 	order   []*peer // by ID
 	initial roster  // known from the start, until the log says who the members are
 	remotes []*peer // see route
-	wire    *wire
 }
 
 // peer is one other member.
@@ -56,14 +54,14 @@ type acknowledged struct{ term, index, committed uint64 }
 // committed now. A follower answers that as it answers entries. It is a fifth of all messages, and raft does nothing
 // with it. The same answer without such news is another matter: a leader that probes a follower waits for it.
 func (x *peer) repeats(m *pb.Message, committed uint64) bool {
-	if m.Type != pb.MsgAppResp {
+	if m.GetType() != pb.MsgAppResp {
 		return false
 	}
-	if m.Reject { // the leader looks for where the logs part, and is to hear that it has found the place
+	if m.GetReject() { // the leader looks for where the logs part, and is to hear that it has found the place
 		x.told = acknowledged{}
 		return false
 	}
-	was, now := x.told, acknowledged{m.Term, m.Index, committed}
+	was, now := x.told, acknowledged{m.GetTerm(), m.GetIndex(), committed}
 	x.told = now
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }
@@ -233,14 +231,13 @@ func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 	s := p.server
 	switch m := msg.(type) {
 	case *pb.Message:
-		if x.gone || m.To != s.id {
+		if x.gone || m.GetTo() != s.id {
 			return
 		}
 		if x.since < 0 {
 			p.active(x)
 		}
 		p.process(m)
-		p.wire.delivered(m)
 	case *linkHeartbeat: // followers have nothing else to say to each other
 		if x.since < 0 && !x.gone {
 			p.active(x)
@@ -262,10 +259,10 @@ func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 // process gives raft a message; a proposal that a follower forwards waits for a leader, as in node.Step.
 func (p *peers) process(m *pb.Message) {
 	s := p.server
-	if m.From == s.lead {
+	if m.GetFrom() == s.lead {
 		s.heardAt = s.kernel.Now()
 	}
-	if s.cluster.removed[m.From] {
+	if s.cluster.removed[m.GetFrom()] {
 		return
 	}
 	s.step(m)
@@ -375,30 +372,28 @@ func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
 }
 
 // send gives messages to their peers' streams. What cannot be sent is dropped, and raft is told.
-func (p *peers) send(messages []pb.Message) {
+func (p *peers) send(messages []*pb.Message) {
 	s := p.server
-	answered := false // of several MsgAppResp only the newest counts
-	for i := len(messages) - 1; i >= 0; i-- {
-		if messages[i].Type != pb.MsgAppResp {
+	var newestAppResp *pb.Message
+	for _, m := range messages {
+		if m.GetType() == pb.MsgAppResp {
+			newestAppResp = m
+		}
+	}
+	for _, m := range messages {
+		if m.GetType() == pb.MsgAppResp && m != newestAppResp { // superseded by a later acknowledgement
 			continue
 		}
-		if answered {
-			messages[i].To = etcdraft.None
-		}
-		answered = true
-	}
-	for i := range messages {
-		x := p.route(messages[i].To)
+		x := p.route(m.GetTo())
 		if x == nil {
 			continue
 		}
-		if x.repeats(&messages[i], s.committed) && x.out != nil {
+		if x.repeats(m, s.committed) && x.out != nil {
 			x.out.SendIdle()
 			continue
 		}
-		m := p.wire.carry(&messages[i])
 		switch {
-		case m.Type == pb.MsgSnap:
+		case m.GetType() == pb.MsgSnap:
 			p.postSnapshot(x, m)
 		case x.out == nil:
 			p.postMessage(x, m)
@@ -466,27 +461,3 @@ func (p *peers) connectedSince(since sim.Time) (n int) {
 func (p *peers) quorumSince(since sim.Time) bool {
 	return p.connectedSince(since) >= p.server.cluster.voters()/2+1
 }
-
-// wire has the memory of messages that were delivered, for those that are sent. A message that is lost on its way
-// leaves the memory's rounds.
-type wire struct{ free []*pb.Message }
-
-type wireKey struct{}
-
-func wireOf(k *sim.Kernel) *wire { return k.Memo(wireKey{}, func() any { return new(wire) }).(*wire) }
-
-// carry returns a copy to be sent.
-func (w *wire) carry(m *pb.Message) *pb.Message {
-	last := len(w.free) - 1
-	if last < 0 {
-		copied := *m
-		return &copied
-	}
-	copied := w.free[last]
-	w.free = w.free[:last]
-	*copied = *m
-	return copied
-}
-
-// delivered takes a message back that raft has taken, by value.
-func (w *wire) delivered(m *pb.Message) { w.free = append(w.free, m) }

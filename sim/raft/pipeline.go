@@ -40,12 +40,12 @@ func (p *peers) postMessage(x *peer, m *pb.Message) {
 
 func (p *peers) takeMessage(c *hardware.Conn, post *messagePost) {
 	s := p.server
-	if post.cluster != s.cluster.id || post.message.To != s.id {
+	if post.cluster != s.cluster.id || post.message.GetTo() != s.id {
 		c.Send(&refusal{412, s.cluster.id})
 		return
 	}
 	c.Send(&posted{})
-	if from := post.message.From; p.route(from) == nil && !s.cluster.removed[from] {
+	if from := post.message.GetFrom(); p.route(from) == nil && !s.cluster.removed[from] {
 		p.remotes = append(p.remotes, &peer{id: from, urls: post.urls, since: -1})
 	}
 	p.process(post.message)
@@ -142,7 +142,7 @@ func (p *peers) takeSnapshot(c *hardware.Conn, post *snapshotPost) {
 		return
 	}
 	s.log.info("rafthttp/http.go:296", "received and saved database snapshot", "local-member-id", logline.ID(s.id),
-		"remote-snapshot-sender-id", logline.ID(post.message.From), "incoming-snapshot-index", post.db.index,
+		"remote-snapshot-sender-id", logline.ID(post.message.GetFrom()), "incoming-snapshot-index", post.db.index,
 		"incoming-snapshot-size-bytes", post.db.Size())
 	s.incoming = post.db
 	p.process(post.message)

@@ -84,7 +84,7 @@ func (p *proposals) encode(id uint64, request any) (data []byte, size int) {
 // proposeConfChange has a change of the membership committed and applied.
 func (s *Server) proposeConfChange(cc *pb.ConfChange, to answerer) {
 	id := s.proposals.nextID()
-	cc.ID = id
+	cc.Id = new(id)
 	s.proposals.add(&proposal{id: id, conf: cc, to: to})
 }
 

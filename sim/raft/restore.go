@@ -98,7 +98,7 @@ func (r *Restoration) Run(file *Database) error {
 	}
 	id := r.cluster.byName(r.config.Name).ID
 	wal := &writeAheadLog{log: r.disk.OpenLog(r.target.walPath())}
-	wal.rewrite(&walMetadata{id, r.cluster.id}, nil, pb.HardState{Term: 1, Vote: id, Commit: db.index})
+	wal.rewrite(&walMetadata{id, r.cluster.id}, nil, newHardState(1, id, db.index))
 	return nil
 }
 
@@ -152,6 +152,6 @@ func WriteJoined(k *sim.Kernel, version string, at time.Time, members []Joined) 
 		disk := members[i].Disk
 		_ = disk.WriteSync(c.dbPath(), db) // on a full disk the member says so when it starts
 		wal := &writeAheadLog{log: disk.OpenLog(c.walPath())}
-		wal.rewrite(&walMetadata{cluster.byName(c.Name).ID, cluster.id}, nil, pb.HardState{Term: db.term, Commit: db.index})
+		wal.rewrite(&walMetadata{cluster.byName(c.Name).ID, cluster.id}, nil, newHardState(db.term, 0, db.index))
 	}
 }

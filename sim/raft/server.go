@@ -31,7 +31,6 @@ type Server struct {
 
 	node      *etcdraft.RawNode
 	elections *electionTimer
-	library   libraryMemory
 	raftLog   *raftLog
 	wal       *writeAheadLog
 	peers     peers
@@ -63,7 +62,7 @@ type Server struct {
 	confState  *pb.ConfState
 	alarms     []AlarmMember
 	alarmed    sim.EventID // what led to the last of them
-	unapplied  []pb.Entry  // committed, but applying is blocked
+	unapplied  []*pb.Entry // committed, but applying is blocked
 	blocked    bool        // the database is being committed or defragmented
 	backend    backend
 	snapshotAt uint64    // applied index of the newest snapshot on disk
@@ -121,10 +120,10 @@ func (s *Server) tick() {
 // step gives raft a message.
 func (s *Server) step(m *pb.Message) {
 	defer s.catch()
-	if m.Type == pb.MsgAppResp && s.kernel.Broken("majority") {
-		m.Index = s.heldByAll(m)
+	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
+		m.Index = new(s.heldByAll(m))
 	}
-	_ = s.node.Step(*m) // what raft refuses (messages of strangers) is dropped, as etcd does
+	_ = s.node.Step(m) // what raft refuses (messages of strangers) is dropped, as etcd does
 	s.advance()
 }
 
@@ -133,8 +132,8 @@ func (s *Server) heldByAll(m *pb.Message) uint64 {
 	if s.acknowledged == nil {
 		s.acknowledged = map[uint64]uint64{}
 	}
-	s.acknowledged[m.From] = m.Index
-	least := m.Index
+	s.acknowledged[m.GetFrom()] = m.GetIndex()
+	least := m.GetIndex()
 	for _, member := range s.cluster.members {
 		if member.ID != s.id {
 			least = min(least, s.acknowledged[member.ID])
@@ -164,29 +163,14 @@ func (s *Server) crash(text string) {
 // advance takes what raft has ready, unless the last is not persisted yet.
 func (s *Server) advance() {
 	s.elections.fix()
-	for !s.busy && !s.handling && s.scope.Alive() {
-		if messages, more := s.library.takeMessages(s.node); !more {
-			s.sendAlone(messages)
-			return
-		}
-		s.library.ready(s.node, &s.ready)
+	for !s.busy && !s.handling && s.scope.Alive() && s.node.HasReady() {
+		s.ready = s.node.Ready()
 		more := !onlyMessages(&s.ready)
 		s.handle(&s.ready)
 		if !more {
 			return // most often; asking again would cost as much as the message did
 		}
 	}
-}
-
-// sendAlone is handle when raft has nothing but messages that need not wait for the disk, or nothing at all.
-func (s *Server) sendAlone(messages []pb.Message) {
-	if len(messages) == 0 {
-		return
-	}
-	s.handling = true
-	s.send(messages)
-	s.handling = false
-	s.maybeSnapshot()
 }
 
 // onlyMessages reports whether handling a Ready cannot have made raft ready again.
@@ -202,14 +186,14 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 		s.softState(rd.SoftState)
 	}
 	if !etcdraft.IsEmptyHardState(rd.HardState) {
-		s.term = rd.HardState.Term
+		s.term = rd.HardState.GetTerm()
 	}
 	if n := len(rd.ReadStates); n > 0 {
 		s.reads.answer(rd.ReadStates[n-1])
 	}
 	restoring := !etcdraft.IsEmptySnap(rd.Snapshot)
 	if n := len(rd.CommittedEntries); n > 0 {
-		s.committed = max(s.committed, rd.CommittedEntries[n-1].Index)
+		s.committed = max(s.committed, rd.CommittedEntries[n-1].GetIndex())
 		if !restoring {
 			s.apply(rd.CommittedEntries)
 		}
@@ -218,7 +202,7 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 		return
 	}
 	if s.role == etcdraft.StateLeader {
-		s.send(rd.Messages)
+		s.peers.send(rd.Messages)
 		rd.Messages = nil
 	}
 	mustSync, err := s.wal.save(rd)
@@ -264,26 +248,18 @@ func (s *Server) synced() {
 	s.advance()
 }
 
-// send sends raft's messages.
-func (s *Server) send(messages []pb.Message) {
-	s.peers.send(messages)
-	s.library.sent(messages)
-}
-
 func (s *Server) persisted(rd *etcdraft.Ready) {
 	s.handling = true
 	if !etcdraft.IsEmptySnap(rd.Snapshot) {
-		at := rd.Snapshot.Metadata // it is kept
-		s.raftLog.restart(&at)
-		s.restore(&at)
+		s.raftLog.restart(rd.Snapshot.Metadata)
+		s.restore(rd.Snapshot.Metadata)
 		s.apply(rd.CommittedEntries)
 	}
 	s.raftLog.append(rd.Entries)
 	if s.role != etcdraft.StateLeader {
-		s.send(rd.Messages)
+		s.peers.send(rd.Messages)
 	}
 	s.node.Advance(etcdraft.Ready{}) // the library remembers what it was itself
-	s.library.lend(s.raftLog)
 	s.elections.fix()
 	s.handling = false
 	s.maybeSnapshot()
@@ -323,9 +299,9 @@ func (s *Server) header() ResponseHeader {
 // restore replaces the state machine by what came with a snapshot.
 func (s *Server) restore(at *pb.SnapshotMetadata) {
 	db := s.incoming
-	sim.Assert(db != nil && db.index >= at.Index, "snapshot %d came without a database", at.Index)
+	sim.Assert(db != nil && db.index >= at.GetIndex(), "snapshot %d came without a database", at.GetIndex())
 	s.incoming = nil
-	s.log.info("etcdserver/raft.go:276", "applied incoming Raft snapshot", "snapshot-index", at.Index)
+	s.log.info("etcdserver/raft.go:276", "applied incoming Raft snapshot", "snapshot-index", at.GetIndex())
 	s.store.Restore(db.store)
 	s.install(db, at)
 	s.watches.sync()
@@ -336,9 +312,9 @@ func (s *Server) restore(at *pb.SnapshotMetadata) {
 func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
 	s.cluster = db.cluster.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
-	s.applied, s.appliedAt = at.Index, at.Term
+	s.applied, s.appliedAt = at.GetIndex(), at.GetTerm()
 	s.committed = max(s.committed, s.applied)
-	s.confState = &at.ConfState
+	s.confState = at.GetConfState()
 	s.snapshotAt = s.applied
 	s.peers.update()
 	s.reads.applied()

@@ -261,17 +261,17 @@ func TestEchoesOfACommitWakeNobody(t *testing.T) {
 
 func TestOnlyAnEchoOfCommitNewsIsARepetition(t *testing.T) {
 	x := &peer{}
-	says := func(m pb.Message, committed uint64) bool { return x.repeats(&m, committed) }
-	accepts := func(term, index uint64) pb.Message {
-		return pb.Message{Type: pb.MsgAppResp, Term: term, Index: index}
+	says := func(m *pb.Message, committed uint64) bool { return x.repeats(m, committed) }
+	accepts := func(term, index uint64) *pb.Message {
+		return &pb.Message{Type: pb.MsgAppResp.Enum(), Term: &term, Index: &index}
 	}
 	assert.False(t, says(accepts(2, 7), 5), "entries are there")
 	assert.True(t, says(accepts(2, 7), 7), "and are committed")
 	assert.False(t, says(accepts(2, 7), 7), "no news: the leader probes")
 	assert.False(t, says(accepts(3, 7), 8), "another leader")
 	refusal := accepts(3, 7)
-	refusal.Reject = true
+	refusal.Reject = new(true)
 	assert.False(t, says(refusal, 9), "the logs differ")
 	assert.False(t, says(accepts(3, 7), 10), "and are alike again")
-	assert.False(t, says(pb.Message{Type: pb.MsgHeartbeatResp, Term: 3}, 11))
+	assert.False(t, says(&pb.Message{Type: pb.MsgHeartbeatResp.Enum(), Term: new(uint64(3))}, 11))
 }

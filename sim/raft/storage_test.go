@@ -1,73 +1,60 @@
 package raft
 
 import (
+	"math"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	etcdraft "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
 )
 
-// The log has what was appended to it last, and an entry that somebody was given never changes, though the library
-// writes new ones into the log's memory, which may come to nothing.
-func TestEntriesThatWereHandedOutStayAsTheyAre(t *testing.T) {
+// raftLog holds the same entries as the library's MemoryStorage after any sequence of appends and compactions, and it
+// never overwrites a slice that it has returned.
+func TestRaftLogAgreesWithMemoryStorage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		type given struct{ part, was []pb.Entry }
-		var (
-			log     = newRaftLog()
-			want    []pb.Entry // in the log, from index 1 on
-			coming  []pb.Entry // the library's unstable.entries,
-			offset  = uint64(1)
-			handed  []given
-			term    = uint64(1)
-			entries = func(from uint64) (list []pb.Entry) {
-				for n := rapid.IntRange(1, 90).Draw(t, "entries"); n > 0; n-- {
-					list = append(list, pb.Entry{Index: from, Term: term})
-					from++
-				}
-				return list
+		log, reference := newRaftLog(), etcdraft.NewMemoryStorage()
+		term := uint64(1)
+		var returned, copies [][]*pb.Entry
+		appendFrom := func(t *rapid.T, from uint64) {
+			var entries []*pb.Entry
+			for i := range rapid.Uint64Range(1, 20).Draw(t, "entries") {
+				entries = append(entries, &pb.Entry{Index: new(from + i), Term: new(term)})
 			}
-			hand = func(part []pb.Entry) { handed = append(handed, given{part, slices.Clone(part)}) }
-		)
+			log.append(entries)
+			require.NoError(t, reference.Append(entries))
+		}
 		t.Repeat(map[string]func(*rapid.T){
-			"come": func(*rapid.T) {
-				if coming == nil {
-					coming = log.lend()
-				}
-				coming = append(coming, entries(offset+uint64(len(coming)))...)
-				hand(coming)
-			},
-			"persist": func(t *rapid.T) {
-				n := rapid.IntRange(0, len(coming)).Draw(t, "n")
-				log.append(coming[:n])
-				if n > 0 {
-					want = append(want[:offset-1:offset-1], coming[:n]...)
-				}
-				if coming, offset = coming[n:], offset+uint64(n); len(coming) == 0 {
-					coming = nil
-				}
-				hand(log.slice(1, log.next))
-			},
-			"replace": func(t *rapid.T) { // as another leader has it
+			"append": func(t *rapid.T) { appendFrom(t, log.last()+1) },
+			"overwrite in a new term": func(t *rapid.T) {
 				term++
-				from := rapid.Uint64Range(1, offset+uint64(len(coming))).Draw(t, "from")
-				if from <= offset {
-					coming, offset = entries(from), from
-				} else {
-					coming = append(coming[:from-offset:from-offset], entries(from)...)
+				appendFrom(t, rapid.Uint64Range(1, log.last()+1).Draw(t, "from"))
+			},
+			"compact": func(t *rapid.T) {
+				if log.first > log.last() {
+					t.Skip("the log is empty")
 				}
-				hand(coming)
+				index := rapid.Uint64Range(log.first, log.last()).Draw(t, "index")
+				log.compact(index)
+				require.NoError(t, reference.Compact(index))
 			},
 			"": func(t *rapid.T) {
-				require.Equal(t, len(want), int(log.last()))
-				require.True(t, slices.EqualFunc(want, log.slice(1, log.next), same))
-				for _, g := range handed {
-					require.True(t, slices.EqualFunc(g.was, g.part, same))
+				for index := range log.last() + 2 {
+					want, wantErr := reference.Term(index)
+					got, err := log.Term(index)
+					require.Equal(t, wantErr, err, "index %d", index)
+					require.Equal(t, want, got, "index %d", index)
+				}
+				entries, err := log.Entries(log.first, log.last()+1, math.MaxUint64)
+				require.NoError(t, err)
+				returned = append(returned, entries)
+				copies = append(copies, slices.Clone(entries))
+				for i := range returned {
+					require.True(t, slices.Equal(copies[i], returned[i]))
 				}
 			},
 		})
 	})
 }
-
-func same(a, b pb.Entry) bool { return a.Index == b.Index && a.Term == b.Term }

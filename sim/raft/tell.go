@@ -18,7 +18,7 @@ func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
 	name := s.config.Name
 	switch {
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
-		s.term = s.node.BasicStatus().Term
+		s.term = s.node.BasicStatus().GetTerm()
 		id := s.scope.Emit(sim.Event{Level: sim.Story, Reason: "BecameLeader", Object: "etcdmember/" + name,
 			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Details: sim.Details{Count: int64(s.term)},
 			Cause: s.leaderless})
@@ -28,7 +28,7 @@ func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
 	case wasRole == etcdraft.StateLeader && s.role != etcdraft.StateLeader:
 		reason, text := "SteppedDown", name+" is no longer leader"
 		event := sim.Event{Level: sim.Story, Object: "etcdmember/" + s.config.Name}
-		switch term := s.node.BasicStatus().Term; {
+		switch term := s.node.BasicStatus().GetTerm(); {
 		case s.lead != etcdraft.None || s.stopping:
 		case term > s.term:
 			text = fmt.Sprintf("%s stepped down: it was told of a higher term, %d", name, term)

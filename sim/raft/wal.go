@@ -13,8 +13,7 @@ import (
 // Models etcd's write-ahead log (server/storage/wal, v3.6). Leaves out: segments after the first, and that a full
 // disk is noticed only when there is no room for another.
 type writeAheadLog struct {
-	log    *hardware.Log
-	states []pb.HardState // memory for records
+	log *hardware.Log
 }
 
 // segmentSize is what is taken on the disk for a segment, in bytes (storage/wal SegmentSizeBytes).
@@ -23,23 +22,16 @@ const segmentSize = 64 * 1000 * 1000
 // walMetadata is the first record: whose log it is.
 type walMetadata struct{ member, cluster uint64 }
 
-// statesAtOnce is for how many hard states memory is taken. chosen: there is one for each write.
-const statesAtOnce = 64
-
 // save appends what a Ready says; it reports whether it must be on the disk before anyone hears of it. Errors: the disk
 // is full.
 func (w *writeAheadLog) save(rd *etcdraft.Ready) (mustSync bool, err error) {
 	if !etcdraft.IsEmptyHardState(rd.HardState) {
-		if len(w.states) == cap(w.states) {
-			w.states = make([]pb.HardState, 0, statesAtOnce)
-		}
-		w.states = append(w.states, rd.HardState)
-		if err := w.log.Append(&w.states[len(w.states)-1]); err != nil {
+		if err := w.log.Append(rd.HardState); err != nil {
 			return false, err
 		}
 	}
-	for i := range rd.Entries {
-		if err := w.log.Append(&rd.Entries[i]); err != nil {
+	for _, entry := range rd.Entries {
+		if err := w.log.Append(entry); err != nil {
 			return false, err
 		}
 	}
@@ -55,7 +47,7 @@ func (w *writeAheadLog) release(index uint64) {
 	w.log.Release(func(record any) bool {
 		switch r := record.(type) {
 		case *pb.Entry:
-			return r.Index > index
+			return r.GetIndex() > index
 		case *pb.HardState: // the last one counts
 			last := !stated
 			stated = true
@@ -68,8 +60,8 @@ func (w *writeAheadLog) release(index uint64) {
 // walContent is what a log says when it is read.
 type walContent struct {
 	metadata *walMetadata
-	state    pb.HardState
-	entries  []pb.Entry // after what the database holds
+	state    *pb.HardState
+	entries  []*pb.Entry // after what the database holds
 }
 
 // read is wal.ReadAll: the entries after base, where later ones replace those that they conflict with.
@@ -79,25 +71,25 @@ func (w *writeAheadLog) read(base uint64) (c walContent) {
 		case *walMetadata:
 			c.metadata = r
 		case *pb.HardState:
-			c.state = *r
+			c.state = r
 		case *pb.Entry:
-			if r.Index <= base {
+			if r.GetIndex() <= base {
 				continue
 			}
-			keep := r.Index - base - 1
-			sim.Assert(keep <= uint64(len(c.entries)), "write-ahead log: entry %d after %d", r.Index,
+			keep := r.GetIndex() - base - 1
+			sim.Assert(keep <= uint64(len(c.entries)), "write-ahead log: entry %d after %d", r.GetIndex(),
 				base+uint64(len(c.entries)))
-			c.entries = append(c.entries[:keep], *r)
+			c.entries = append(c.entries[:keep], r)
 		}
 	}
 	return c
 }
 
 // rewrite replaces the whole log.
-func (w *writeAheadLog) rewrite(metadata *walMetadata, entries []pb.Entry, state pb.HardState) {
+func (w *writeAheadLog) rewrite(metadata *walMetadata, entries []*pb.Entry, state *pb.HardState) {
 	records := []any{metadata}
-	for i := range entries {
-		records = append(records, &entries[i])
+	for _, entry := range entries {
+		records = append(records, entry)
 	}
-	w.log.Replace(append(records, &state))
+	w.log.Replace(append(records, state))
 }

@@ -31,7 +31,7 @@ var exceptions = []exception{
 	{"sim/gateway/kubeapi/streams/forward.go", "virtual-time", "net/http", 0, "it reads and writes messages in memory"},
 	{"sim/userland/coreutils/endless.go", "no-concurrency", "a channel", 0, "an interface of awk and jq; nothing is sent"},
 	{"sim/api/codec_after.go", "virtual-time", "unsafe", 0, "finds that a struct is a shallow copy of another"},
-	{"sim/raft/library.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
+	{"sim/raft/election_timer.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
 	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys as strings, values by their first byte; they never change"},
 	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},

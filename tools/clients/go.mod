@@ -106,6 +106,3 @@ require (
 )
 
 replace ksim => ../..
-
-// apiextensions-apiserver asks for v3.7, whose types differ. Nothing here uses it but ksim.
-replace go.etcd.io/raft/v3 => go.etcd.io/raft/v3 v3.6.0

@@ -16,6 +16,7 @@ import (
 	"encoding/json"
 	"strconv"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"ksim/sim"
@@ -122,7 +123,9 @@ func meta(c *raft.Contents, version string) []record {
 		records = append(records, named("scheduledCompactRev", at), named("finishedCompactRev", at))
 	}
 	if version >= "3.5" {
-		records = append(records, named("term", bigEndian(c.Term)), named("confState", asJSON(c.ConfState)))
+		// etcd v3.6 writes auto_leave even if it is false.
+		confState := &raftpb.ConfState{Voters: c.ConfState.GetVoters(), Learners: c.ConfState.GetLearners(), AutoLeave: new(false)}
+		records = append(records, named("term", bigEndian(c.Term)), named("confState", asJSON(confState)))
 	}
 	if version >= "3.6" {
 		records = append(records, named("storageVersion", []byte(version)))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	etcdraft "go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"ksim/sim"
 )
@@ -112,65 +111,3 @@ func draw(salt, term, state uint64, n int) int {
 
 // ticks converts a duration to raft ticks.
 func ticks(d, tick time.Duration) int { return int(d / tick) }
-
-// libraryMemory gives the raft library memory for its lists. It drops those of messages whenever it is asked what is
-// ready, and that of new entries when they are on the disk, which makes them half of what a write allocates. All are
-// private fields, which the library only ever appends to and replaces.
-type libraryMemory struct {
-	now     *[]pb.Message // raft.msgs, which becomes Ready.Messages
-	later   *[]pb.Message // raft.msgsAfterAppend, which is copied from
-	spare   []pb.Message  // for raft.msgs
-	entries *[]pb.Entry   // unstable.entries, which becomes Ready.Entries
-	offset  *uint64       // unstable.offset: the index of the first of them, or of the next one
-}
-
-func newLibraryMemory(node *etcdraft.RawNode) libraryMemory {
-	inner := find(reflect.TypeOf(etcdraft.RawNode{}), "raft", reflect.Pointer)
-	raft := *(*unsafe.Pointer)(unsafe.Add(unsafe.Pointer(node), inner.Offset))
-	messages := func(name string) *[]pb.Message {
-		return (*[]pb.Message)(unsafe.Add(raft, find(inner.Type.Elem(), name, reflect.Slice).Offset))
-	}
-	log := find(inner.Type.Elem(), "raftLog", reflect.Pointer)
-	unstable := find(log.Type.Elem(), "unstable", reflect.Struct)
-	in := unsafe.Add(*(*unsafe.Pointer)(unsafe.Add(raft, log.Offset)), unstable.Offset)
-	return libraryMemory{now: messages("msgs"), later: messages("msgsAfterAppend"),
-		entries: (*[]pb.Entry)(unsafe.Add(in, find(unstable.Type, "entries", reflect.Slice).Offset)),
-		offset:  (*uint64)(unsafe.Add(in, find(unstable.Type, "offset", reflect.Uint64).Offset))}
-}
-
-// ready is node.Ready, into rd: it is large.
-func (b *libraryMemory) ready(node *etcdraft.RawNode, rd *etcdraft.Ready) {
-	later := *b.later
-	*rd = node.Ready()
-	*b.later = later[:0]
-	*b.now, b.spare = b.spare, nil
-}
-
-// takeMessages takes the messages that may be sent at once, unless more is ready. That spares heartbeats, reads and
-// forwarded proposals a Ready, which costs more than they do.
-func (b *libraryMemory) takeMessages(node *etcdraft.RawNode) (messages []pb.Message, more bool) {
-	messages = *b.now
-	*b.now = messages[:0]
-	if more = node.HasReady(); more || len(messages) == 0 {
-		*b.now = messages
-		return nil, more
-	}
-	*b.now, b.spare = b.spare, nil
-	return messages, false
-}
-
-// sent takes a list of messages that have been copied from. The library may have begun another one.
-func (b *libraryMemory) sent(list []pb.Message) {
-	if *b.now == nil {
-		*b.now = list[:0]
-	} else {
-		b.spare = list[:0]
-	}
-}
-
-// lend has the library put new entries where the log is going to have them.
-func (b *libraryMemory) lend(log *raftLog) {
-	if *b.entries == nil && *b.offset == log.next {
-		*b.entries = log.lend()
-	}
-}
