@@ -26,12 +26,6 @@ linters:
         - -ST1023
         - -SA1019 # ksim models old releases, which use APIs that are deprecated now.
         - -ST1005 # Error texts are copied from the real programs.
-  exclusions:
-    rules:
-      # A known finding. Remove this rule together with the assignment.
-      - path: sim/controlplane/controllers/protection\.go
-        linters: [ineffassign]
-        text: assignment to add
 
 issues:
   max-issues-per-linter: 0

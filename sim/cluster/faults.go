@@ -300,29 +300,14 @@ func (f *faults) DropLink(a, b string, perMillion int64) error {
 	return nil
 }
 
-// SlowDisk sets how long an fsync takes, and its p99 unless that is 0.
-func (f *faults) SlowDisk(machine string, fsync, p99 time.Duration) error {
+// Inject records a fault's event and then applies the fault to a machine, which may be powered off.
+func (f *faults) Inject(machine string, fault hardware.Injection) error {
 	m, err := f.known([]string{machine})
 	if err != nil {
 		return err
 	}
-	takes := fsync.String()
-	if p99 > fsync {
-		takes += ", and one in a hundred more than " + p99.String()
-	}
-	f.happen("machine/"+machine, "DiskSlowed", "an fsync on %s takes %s", machine, takes)
-	m[0].Disk().SetSlow(fsync, p99)
-	return nil
-}
-
-// FullDisk makes writes fail for want of space.
-func (f *faults) FullDisk(machine string) error {
-	m, err := f.known([]string{machine})
-	if err != nil {
-		return err
-	}
-	f.happen("machine/"+machine, "DiskFull", "the disk of %s is full", machine)
-	m[0].Disk().SetFull(true)
+	f.happen("machine/"+machine, fault.Reason, "%s", fault.Message)
+	fault.Apply(m[0])
 	return nil
 }
 

@@ -55,6 +55,13 @@ type Fault struct {
 	Message     string        // for display only
 }
 
+// Injection describes how to cause a fault on one machine, and the trace event that records it.
+type Injection struct {
+	Reason  string // the reason of the trace event, such as "DiskFull"
+	Message string // the message of the trace event
+	Apply   func(*Machine)
+}
+
 // Equal reports whether two faults have the same kind and details.
 func (f Fault) Equal(other Fault) bool {
 	return f.sameExceptPeers(other) && slices.Equal(f.Peers, other.Peers)

@@ -75,28 +75,26 @@ var flag = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
 
 // afterFault are the words that may follow fault: its verbs, then the targets of each, and its flags.
 func (s *Session) afterFault(before []string, begun string, machines []string) []string {
-	i := -1
-	if len(before) > 0 {
-		i = slices.Index(verbNames(), before[0])
-	}
-	switch {
-	case i < 0 && len(before) > 0:
-		return nil
-	case i < 0:
+	if len(before) == 0 {
 		return slices.DeleteFunc(verbNames(), func(verb string) bool { return !allows(admin.Of(s.Environment), verb) })
+	}
+	kind := findFaultKind(before[0])
+	switch {
+	case kind == nil:
+		return nil
 	case strings.HasPrefix(begun, "-"):
-		return flag.FindAllString(strings.TrimPrefix(faultVerbs()[i].usage, "fault "+before[0]), -1)
+		return flag.FindAllString(strings.TrimPrefix(kind.usage, "fault "+before[0]), -1)
 	case strings.HasPrefix(begun, "pod/"):
 		return kubectl.Complete(admin.Of(s.Environment), append([]string{"get"}, before[1:]...), begun)
 	}
 	var words []string
-	if faultVerbs()[i].shape[0] == "C+" {
+	if kind.targetsProcesses() {
 		for _, m := range machines {
 			for _, component := range Killable(admin.Of(s.Environment).World().Inspect(m).Processes) {
 				words = append(words, component+"@"+m)
 			}
 		}
-		if before[0] == "kill" {
+		if kind.targets == eachProcessOrPod {
 			return append(words, "pod/")
 		}
 	}

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,53 +15,13 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// faultVerb is one verb of fault. shape says what its arguments are: T targets, C component@target, 2 two machines,
-// G two groups, D a duration, S a share; + means one or more, * any number.
-type faultVerb struct {
-	name, usage, help string
-	shape             []string
-	forDefault        time.Duration // of --for; 0: the verb has none; -1: it must be given
-}
-
-func faultVerbs() []faultVerb {
-	return []faultVerb{
-		{"crash", "fault crash TARGET...", "cut the power; data not yet on disk is lost", []string{"T+"}, 0},
-		{"start", "fault start TARGET...", "switch the machine on again",
-			[]string{"T+"}, 0},
-		{"reboot", "fault reboot TARGET... [--for 90s]", "shut down cleanly, then start again", []string{"T+"},
-			defaultAway},
-		{"kill", "fault kill COMPONENT@TARGET | pod/NAME [-n NS]", "end a process with SIGKILL; its supervisor restarts it",
-			[]string{"C+"}, 0},
-		{"pause", "fault pause COMPONENT@TARGET|TARGET --for 60s", "suspend a process or a machine for that time",
-			[]string{"C+"}, -1},
-		{"isolate", "fault isolate TARGET...", "cut the machine off from every other one", []string{"T+"}, 0},
-		{"partition", "fault partition A,B C,D [--one-way] [--reject]", "cut the connection between two groups of machines",
-			[]string{"G", "G"}, 0},
-		{
-			"slow-link",
-			"fault slow-link A B 200ms [--jitter 50ms]",
-			"add latency between two machines",
-			[]string{"T", "T", "D"},
-			0,
-		},
-		{"drop-link", "fault drop-link A B 20%", "lose packets between two machines", []string{"T", "T", "S"}, 0},
-		{"slow-disk", "fault slow-disk TARGET... 500ms [--p99 2s]", "make each fsync take that long",
-			[]string{"T+", "D"}, 0},
-		{"full-disk", "fault full-disk TARGET...", "leave no free space on the disk", []string{"T+"}, 0},
-		{"lose-disk", "fault lose-disk TARGET...", "erase the disk", []string{"T+"}, 0},
-		{"skew-clock", "fault skew-clock TARGET... 30s", "move the wall clock by that time", []string{"T+", "D"}, 0},
-		{"heal", "fault heal [TARGET...]",
-			"end network, disk and clock faults, there or everywhere", []string{"T*"}, 0},
-	}
-}
-
 // FaultList returns usage and help of every fault, for a page of 80 columns.
 func FaultList() string { return faultList(nil) }
 
 // faultList is FaultList for the shells of a cluster.
 func faultList(cluster Cluster) string {
 	var b strings.Builder
-	for _, v := range faultVerbs() {
+	for _, v := range faultKinds {
 		if allows(cluster, v.name) {
 			b.WriteString(entry(v.usage, v.help))
 		}
@@ -73,9 +34,6 @@ func allows(cluster Cluster, verb string) bool {
 	supervisor, ok := cluster.(admin.Supervisor)
 	return !ok || supervisor.Allows(verb)
 }
-
-// defaultAway is how long a reboot takes unless --for says so. chosen: the example of the command language.
-const defaultAway = 90 * time.Second
 
 // faultComponents are the processes that can be killed or paused.
 var faultComponents = [...]string{
@@ -93,18 +51,12 @@ var faultComponents = [...]string{
 	"k3s-agent",
 }
 
-// plan is a fault as it was typed.
-type plan struct {
-	verb       faultVerb
-	targets    []string // TARGET, or COMPONENT@TARGET, or pod/NAME
-	groups     [2][]string
-	length     time.Duration
-	jitter     time.Duration
-	p99        time.Duration
-	perMillion int64
-	oneWay     bool
-	reject     bool
-	namespace  string
+// parsedFault is a fault command after parsing. Its targets are not resolved yet.
+type parsedFault struct {
+	kind    *faultKind
+	targets []string    // each is TARGET, COMPONENT@TARGET or pod/NAME
+	groups  [2][]string // used instead of targets by faults between two groups
+	options faultOptions
 }
 
 func faultCommand() *command {
@@ -112,59 +64,55 @@ func faultCommand() *command {
 		Run: runFault}
 }
 
-// parseFault reads the arguments; the issue's index is that of the argument which is wrong.
-func parseFault(args []string) (p plan, issue *program.Issue) {
-	p.namespace = "default"
+// parseFault parses the arguments of a fault command, starting with "fault". If they are invalid, it returns an issue
+// that points to the offending argument.
+func parseFault(args []string) (*parsedFault, *program.Issue) {
 	if len(args) < 2 {
-		return p, &program.Issue{Arg: 0, Message: "fault: no verb; allowed: " + strings.Join(verbNames(), ", ")}
+		return nil, &program.Issue{Arg: 0, Message: "fault: no verb; allowed: " + strings.Join(verbNames(), ", ")}
 	}
-	i := slices.IndexFunc(faultVerbs(), func(v faultVerb) bool { return v.name == args[1] })
-	if i < 0 {
-		return p, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault: no verb %q%s; allowed: %s", args[1],
-			program.Nearest(args[1], verbNames()),
-			strings.Join(verbNames(), ", "))}
+	kind := findFaultKind(args[1])
+	if kind == nil {
+		return nil, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault: no verb %q%s; allowed: %s", args[1],
+			program.Nearest(args[1], verbNames()), strings.Join(verbNames(), ", "))}
 	}
-	p.verb = faultVerbs()[i]
+	p := &parsedFault{kind: kind}
+	if err := p.parse(args[2:]); err != nil {
+		return nil, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault %s: %v; usage: %s", kind.name, err, kind.usage)}
+	}
+	return p, nil
+}
+
+// parse parses the arguments that follow the verb.
+func (p *parsedFault) parse(args []string) error {
 	flags := pflag.NewFlagSet("fault", pflag.ContinueOnError)
 	flags.Usage = func() {}
-	switch p.verb.name {
-	case "reboot", "pause":
-		flags.DurationVar(&p.length, "for", p.verb.forDefault, "")
-	case "kill":
-		flags.StringVarP(&p.namespace, "namespace", "n", "default", "")
-	case "partition":
-		flags.BoolVar(&p.oneWay, "one-way", false, "")
-		flags.BoolVar(&p.reject, "reject", false, "")
-	case "slow-link":
-		flags.DurationVar(&p.jitter, "jitter", 0, "")
-	case "slow-disk":
-		flags.DurationVar(&p.p99, "p99", 0, "")
+	if p.kind.flags != nil {
+		p.kind.flags(flags, &p.options)
 	}
-	rest, negative := protectNegative(args[2:])
-	if err := flags.Parse(rest); err != nil {
-		return p, &program.Issue{Arg: 1, Message: "fault " + p.verb.name + ": " + err.Error() + "; usage: " + p.verb.usage}
+	args, mark := protectNegative(args)
+	if err := flags.Parse(args); err != nil {
+		return err
 	}
 	words := flags.Args()
 	for i := range words {
-		words[i] = strings.TrimPrefix(words[i], negative)
+		words[i] = strings.TrimPrefix(words[i], mark)
 	}
-	if p.length < 0 || p.jitter < 0 {
-		flag := "--jitter"
-		if p.length < 0 {
-			flag = "--for"
+	if p.kind.value != noValue {
+		if len(words) == 0 {
+			return errors.New("too few arguments")
 		}
-		return p, &program.Issue{Arg: 1,
-			Message: "fault " + p.verb.name + ": " + flag + " is missing or below 0; usage: " + p.verb.usage}
+		if err := p.parseValue(words[len(words)-1]); err != nil {
+			return err
+		}
+		words = words[:len(words)-1]
 	}
-	message := p.take(words)
-	if message == "" && flags.Changed("p99") && (p.p99 < p.length || p.length == 0) {
-		message = "--p99 must be at least the time of an fsync, which must be above 0"
+	if err := p.parseTargets(words); err != nil {
+		return err
 	}
-	if message != "" {
-		wrong := 1
-		return p, &program.Issue{Arg: wrong, Message: "fault " + p.verb.name + ": " + message + "; usage: " + p.verb.usage}
+	if p.kind.validate != nil {
+		return p.kind.validate(flags, p.options)
 	}
-	return p, nil
+	return nil
 }
 
 // Fault is a fault as it was typed, for programs that translate it.
@@ -177,7 +125,10 @@ type Fault struct {
 // ParseFault reads the words of a command, from "fault" on.
 func ParseFault(args []string) (f Fault, ok bool) {
 	p, issue := parseFault(args)
-	return Fault{Verb: p.verb.name, Targets: p.targets, Length: p.length}, issue == nil
+	if issue != nil {
+		return Fault{}, false
+	}
+	return Fault{Verb: p.kind.name, Targets: p.targets, Length: p.options.duration}, true
 }
 
 // protectNegative marks durations below zero, which a flag parser would take for flags unless they follow one.
@@ -193,54 +144,39 @@ func protectNegative(args []string) (marked []string, mark string) {
 	return marked, mark
 }
 
-// take puts the words in their places; it returns what is wrong with them.
-func (p *plan) take(words []string) string {
-	shape := p.verb.shape
-	for last := len(shape) - 1; last >= 0 && (shape[last] == "D" || shape[last] == "S"); last-- {
-		if len(words) == 0 {
-			return "too few arguments"
-		}
-		if message := p.measure(shape[last], words[len(words)-1]); message != "" {
-			return message
-		}
-		words, shape = words[:len(words)-1], shape[:last]
-	}
-	switch shape[0] {
-	case "G":
-		if len(words) != 2 {
-			return fmt.Sprintf("%d groups, want 2, each with commas and no spaces", len(words))
-		}
+// parseTargets stores the positional arguments that name targets.
+func (p *parsedFault) parseTargets(words []string) error {
+	switch form := p.kind.targets; {
+	case form == twoGroups && len(words) != 2:
+		return fmt.Errorf("%d groups, want 2, each with commas and no spaces", len(words))
+	case form == twoGroups:
 		p.groups = [2][]string{strings.Split(words[0], ","), strings.Split(words[1], ",")}
-		return ""
-	case "T":
-		if len(words) != len(shape) {
-			return fmt.Sprintf("%d machines, want %d", len(words), len(shape))
-		}
-	case "T+", "C+":
-		if len(words) == 0 {
-			return "no target"
-		}
+		return nil
+	case form == oneLink && len(words) != 2:
+		return fmt.Errorf("%d machines, want 2", len(words))
+	case form != anyMachines && len(words) == 0:
+		return errors.New("no target")
 	}
-	for _, w := range words {
-		p.targets = append(p.targets, strings.Split(w, ",")...)
+	for _, word := range words {
+		p.targets = append(p.targets, strings.Split(word, ",")...)
 	}
-	return ""
+	return nil
 }
 
-func (p *plan) measure(shape, text string) string {
-	if shape == "S" {
-		var err error
-		if p.perMillion, err = ParseShare(text); err != nil {
-			return fmt.Sprintf("%q is not a share as 20%%", text)
+// parseValue parses the duration or percentage that follows the targets.
+func (p *parsedFault) parseValue(text string) (err error) {
+	if p.kind.value == percentageValue {
+		p.options.perMillion, err = ParseShare(text)
+		if err != nil {
+			return fmt.Errorf("%q is not a percentage such as 20%%", text)
 		}
-		return ""
+		return nil
 	}
-	length, err := time.ParseDuration(text)
-	if err != nil || length < 0 && p.verb.name != "skew-clock" {
-		return fmt.Sprintf("%q is not a duration as 500ms", text)
+	p.options.duration, err = time.ParseDuration(text)
+	if err != nil || p.options.duration < 0 && p.kind.value != signedDurationValue {
+		return fmt.Errorf("%q is not a duration such as 500ms", text)
 	}
-	p.length = length
-	return ""
+	return nil
 }
 
 // ParseShare reads a share as 0.01 or 1% in millionths.
@@ -262,15 +198,15 @@ func ParseShare(text string) (millionths int64, err error) {
 
 func verbNames() []string {
 	var names []string
-	for _, v := range faultVerbs() {
+	for _, v := range faultKinds {
 		names = append(names, v.name)
 	}
 	return names
 }
 
-// allTargets lists every target that the plan names, without components.
-func (p *plan) allTargets() []string {
-	if p.verb.shape[0] == "G" {
+// allTargets returns the targets as they were typed, including the members of groups.
+func (p *parsedFault) allTargets() []string {
+	if p.kind.targets == twoGroups {
 		return append(slices.Clone(p.groups[0]), p.groups[1]...)
 	}
 	return p.targets
@@ -286,7 +222,7 @@ func checkFault(args []string, s *spec.Cluster) []program.Issue {
 	}
 	var issues []program.Issue
 	for _, t := range p.allTargets() {
-		if message := checkTarget(p.verb, t, s); message != "" {
+		if message := checkTarget(p.kind, t, s); message != "" {
 			at := slices.IndexFunc(args, func(a string) bool { return slices.Contains(strings.Split(a, ","), t) })
 			issues = append(issues, program.Issue{Arg: max(at, 0), Message: message})
 		}
@@ -295,10 +231,10 @@ func checkFault(args []string, s *spec.Cluster) []program.Issue {
 }
 
 // checkTarget says what is wrong with a target, "" if nothing is.
-func checkTarget(v faultVerb, t string, s *spec.Cluster) string {
+func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
 	component, machine, ok := strings.Cut(t, "@")
 	switch {
-	case v.shape[0] != "C+":
+	case !v.targetsProcesses():
 		if ok {
 			return fmt.Sprintf("%q: fault %s works on machines, not on components", t, v.name)
 		}
@@ -308,7 +244,7 @@ func checkTarget(v faultVerb, t string, s *spec.Cluster) string {
 			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.Nearest(component, faultComponents[:]),
 				strings.Join(faultComponents[:], ", "))
 		}
-	case v.name == "kill":
+	case v.targets == eachProcessOrPod:
 		if kind, name, _ := strings.Cut(t, "/"); kind == "pod" && name != "" {
 			return ""
 		}
@@ -316,8 +252,7 @@ func checkTarget(v faultVerb, t string, s *spec.Cluster) string {
 	default:
 		machine = t
 	}
-	ofLinks := []string{"partition", "slow-link", "drop-link", "heal"}
-	if (machine == spec.Admin || machine == "role/"+string(spec.RoleAdmin)) && !slices.Contains(ofLinks, v.name) {
+	if (machine == spec.Admin || machine == "role/"+string(spec.RoleAdmin)) && !v.allowsAdmin {
 		var others []string
 		for _, m := range s.Machines() {
 			if m.Name != spec.Admin {

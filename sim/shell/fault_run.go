@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,119 +22,86 @@ func runFault(c *call) int {
 		return c.Failf(program.ExitUsage, "%s", issue.Message)
 	}
 	cluster := admin.Of(c.Env)
-	if !allows(cluster, p.verb.name) {
+	if !allows(cluster, p.kind.name) {
 		works := slices.DeleteFunc(verbNames(), func(verb string) bool { return !allows(cluster, verb) })
-		return c.Failf(program.ExitUsage, "fault %s: does not work here; what works: %s", p.verb.name,
+		return c.Failf(program.ExitUsage, "fault %s: does not work here; what works: %s", p.kind.name,
 			strings.Join(works, ", "))
 	}
 	for _, t := range p.allTargets() {
-		if message := checkTarget(p.verb, t, cluster.Spec()); message != "" {
-			return c.Failf(program.ExitUsage, "fault %s: %s", p.verb.name, message)
+		if message := checkTarget(p.kind, t, cluster.Spec()); message != "" {
+			return c.Failf(program.ExitUsage, "fault %s: %s", p.kind.name, message)
 		}
 	}
 	forgetRecoveredVictims(cluster)
 	status := 0
-	try := func(err error) {
+	for _, err := range p.inject(cluster) {
 		if err != nil {
-			status = c.Failf(1, "fault %s: %v", p.verb.name, err)
+			status = c.Failf(1, "fault %s: %v", p.kind.name, err)
 		}
-	}
-	switch p.verb.name {
-	case "partition":
-		a, errA := p.resolveAll(cluster, p.groups[0])
-		b, errB := p.resolveAll(cluster, p.groups[1])
-		if errA != nil || errB != nil {
-			try(errA)
-			try(errB)
-			return status
-		}
-		if both := slices.IndexFunc(a, func(m string) bool { return slices.Contains(b, m) }); both >= 0 {
-			return c.Failf(1, "fault partition: %s is in both groups", a[both])
-		}
-		try(cluster.Faults().Partition(a, b, p.oneWay, p.reject))
-		return status
-	case "heal":
-		machines, err := p.resolveAll(cluster, p.targets)
-		if err != nil {
-			try(err)
-			return status
-		}
-		try(cluster.Faults().Heal(machines))
-		return status
-	case "slow-link", "drop-link":
-		machines, err := p.resolveAll(cluster, p.targets)
-		if err == nil && len(machines) != 2 {
-			err = fmt.Errorf("%s are %d machines, want 2", program.Words(p.targets), len(machines))
-		}
-		if err != nil {
-			try(err)
-		} else if p.verb.name == "slow-link" {
-			try(cluster.Faults().SlowLink(machines[0], machines[1], p.length, p.jitter))
-		} else {
-			try(cluster.Faults().DropLink(machines[0], machines[1], p.perMillion))
-		}
-		return status
-	}
-	for _, t := range p.targets {
-		try(eachTarget(cluster, &p, t))
 	}
 	return status
 }
 
-// eachTarget does a fault to every machine that a target names.
-func eachTarget(cluster Cluster, p *plan, t string) error {
-	faults := cluster.Faults()
-	component, place, ok := strings.Cut(t, "@")
-	if !ok {
-		component, place = "", t
+// inject resolves the targets and causes the fault. It returns the result of each attempt, which is nil on success.
+func (p *parsedFault) inject(cluster Cluster) []error {
+	var target faultTarget
+	switch p.kind.targets {
+	case twoGroups:
+		a, errA := p.resolveAll(cluster, p.groups[0])
+		b, errB := p.resolveAll(cluster, p.groups[1])
+		if errA != nil || errB != nil {
+			return []error{errA, errB}
+		}
+		if both := slices.IndexFunc(a, func(m string) bool { return slices.Contains(b, m) }); both >= 0 {
+			return []error{fmt.Errorf("%s is in both groups", a[both])}
+		}
+		target.groups = [2][]string{a, b}
+	case oneLink, anyMachines:
+		machines, err := p.resolveAll(cluster, p.targets)
+		if err != nil {
+			return []error{err}
+		}
+		if p.kind.targets == oneLink && len(machines) != 2 {
+			return []error{fmt.Errorf("%s are %d machines, want 2", program.Words(p.targets), len(machines))}
+		}
+		target.machines = machines
+	default:
+		var results []error
+		for _, name := range p.targets {
+			results = append(results, p.injectInto(cluster, name))
+		}
+		return results
 	}
-	if name, isPod := strings.CutPrefix(t, "pod/"); isPod && p.verb.name == "kill" {
-		return faults.KillPod(p.namespace, name)
+	return []error{p.kind.inject(cluster.Faults(), target, p.options)}
+}
+
+// injectInto causes the fault on the pod, or on every machine, that one target names.
+func (p *parsedFault) injectInto(cluster Cluster, name string) error {
+	if pod, isPod := strings.CutPrefix(name, "pod/"); isPod {
+		return p.kind.inject(cluster.Faults(), faultTarget{pod: pod}, p.options)
+	}
+	component, place, ok := strings.Cut(name, "@")
+	if !ok {
+		component, place = "", name
 	}
 	machines, err := p.resolve(cluster, place)
 	if err != nil {
 		return err
 	}
-	var wrong []string
-	for _, m := range machines {
-		if err := p.inject(faults, component, m); err != nil {
-			wrong = append(wrong, err.Error())
+	var failures []string
+	for _, machine := range machines {
+		if err := p.kind.inject(cluster.Faults(), faultTarget{machine: machine, component: component}, p.options); err != nil {
+			failures = append(failures, err.Error())
 		}
 	}
-	if wrong != nil {
-		return fmt.Errorf("%s", strings.Join(wrong, "; "))
+	if failures != nil {
+		return errors.New(strings.Join(failures, "; "))
 	}
 	return nil
 }
 
-func (p *plan) inject(faults Faults, component, machine string) error {
-	switch p.verb.name {
-	case "crash":
-		return faults.Crash(machine)
-	case "start":
-		return faults.Start(machine)
-	case "reboot":
-		return faults.Reboot(machine, p.length)
-	case "kill":
-		return faults.Kill(component, machine)
-	case "pause":
-		return faults.Pause(component, machine, p.length)
-	case "isolate":
-		return faults.Isolate(machine)
-	case "slow-disk":
-		return faults.SlowDisk(machine, p.length, p.p99)
-	case "full-disk":
-		return faults.FullDisk(machine)
-	case "lose-disk":
-		return faults.LoseDisk(machine)
-	case "skew-clock":
-		return faults.SkewClock(machine, p.length)
-	}
-	return fmt.Errorf("this verb has no effect yet")
-}
-
 // resolveAll resolves several targets, each machine once.
-func (p *plan) resolveAll(cluster Cluster, targets []string) ([]string, error) {
+func (p *parsedFault) resolveAll(cluster Cluster, targets []string) ([]string, error) {
 	var all []string
 	for _, t := range targets {
 		machines, err := p.resolve(cluster, t)

@@ -14,18 +14,18 @@ func isMovingTarget(target string) bool {
 
 // resolve returns the machines that a target names. For start, heal and lose-disk, a moving target means the machines
 // that still have a fault that was injected by that name.
-func (p *plan) resolve(cluster Cluster, target string) ([]string, error) {
+func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
 	if !isMovingTarget(target) {
 		return named(cluster, target)
 	}
 	victims := cluster.Faults().Victims()
-	switch verb := p.verb.name; verb {
-	case "kill", "pause", "reboot": // these faults end by themselves
+	switch p.kind.tracking {
+	case untracked:
 		return named(cluster, target)
-	case "start", "heal", "lose-disk":
+	case reuseCrashed, reuseImpaired:
 		crashed, impaired := victimsOf(victims[target])
 		preferred, others := crashed, impaired
-		if verb == "heal" {
+		if p.kind.tracking == reuseImpaired {
 			preferred, others = impaired, crashed
 		}
 		if len(preferred) > 0 {
@@ -38,7 +38,7 @@ func (p *plan) resolve(cluster Cluster, target string) ([]string, error) {
 	default:
 		machines, err := named(cluster, target)
 		for _, machine := range machines {
-			victim := truth.Victim{Machine: machine, Crashed: verb == "crash"}
+			victim := truth.Victim{Machine: machine, Crashed: p.kind.tracking == recordCrashed}
 			if !slices.Contains(victims[target], victim) {
 				victims[target] = append(victims[target], victim)
 			}

@@ -96,11 +96,27 @@ func (l *lab) SlowLink(a, b string, d, j time.Duration) error {
 func (l *lab) DropLink(a, b string, perMillion int64) error {
 	return l.note("drop %s %s %d", a, b, perMillion)
 }
-func (l *lab) SlowDisk(m string, d, _ time.Duration) error { return l.note("slow-disk %s %s", m, d) }
-func (l *lab) FullDisk(m string) error                     { return l.note("full-disk %s", m) }
-func (l *lab) LoseDisk(m string) error                     { return l.note("lose-disk %s", m) }
-func (l *lab) SkewClock(m string, d time.Duration) error   { return l.note("skew %s %s", m, d) }
-func (l *lab) Heal(machines []string) error                { return l.note("heal %v", machines) }
+func (l *lab) Inject(m string, fault hardware.Injection) error {
+	fault.Apply(l.dc.Machine(m))
+	return l.note("%s %s%s", fault.Reason, m, l.diskState(m))
+}
+
+// diskState describes the faults of a machine's disk.
+func (l *lab) diskState(machine string) (state string) {
+	for _, fault := range l.dc.Machine(machine).Faults() {
+		switch fault.Kind {
+		case hardware.FaultSlowDisk:
+			state += " " + fault.Delay.String()
+		case hardware.FaultDiskFull:
+			state += " full"
+		}
+	}
+	return state
+}
+
+func (l *lab) LoseDisk(m string) error                   { return l.note("lose-disk %s", m) }
+func (l *lab) SkewClock(m string, d time.Duration) error { return l.note("skew %s %s", m, d) }
+func (l *lab) Heal(machines []string) error              { return l.note("heal %v", machines) }
 func (l *lab) Partition(a, b []string, oneWay, reject bool) error {
 	return l.note("partition %v %v %t %t", a, b, oneWay, reject)
 }
@@ -196,8 +212,8 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 		"fault partition cp-1 cp-2 --reject":                {"partition [cp-1] [cp-2] false true"},
 		"fault slow-link cp-1 worker-1 200ms --jitter 50ms": {"slow cp-1 worker-1 200ms 50ms"},
 		"fault drop-link cp-1 worker-1 20%":                 {"drop cp-1 worker-1 200000"},
-		"fault slow-disk etcd/followers 500ms":              {"slow-disk cp-1 500ms"},
-		"fault full-disk cp-1; fault lose-disk cp-1":        {"full-disk cp-1", "lose-disk cp-1"},
+		"fault slow-disk etcd/followers 500ms":              {"DiskSlowed cp-1 500ms"},
+		"fault full-disk cp-1; fault lose-disk cp-1":        {"DiskFull cp-1 full", "lose-disk cp-1"},
 		"fault skew-clock worker-1 -30s":                    {"skew worker-1 -30s"},
 		"fault heal":                                        {"heal []"},
 		"fault heal worker-1 worker-2":                      {"heal [worker-1 worker-2]"},
@@ -212,18 +228,15 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 // Each verb does something of its own: a new one that nobody has given a meaning must not do what another one does.
 func TestNoTwoFaultVerbsDoTheSame(t *testing.T) {
 	does := map[string]string{} // the kind of act, and the verb that does it
-	for _, v := range faultVerbs() {
-		words := []string{"fault", v.name}
-		for _, shape := range v.shape {
-			words = append(words, map[string]string{"T": "cp-1", "T+": "cp-1", "T*": "cp-1", "C+": "etcd@cp-1", "G": "cp-1",
-				"D": "1s", "S": "1%"}[shape])
+	for _, v := range faultKinds {
+		targets := "cp-1"
+		switch {
+		case v.targetsProcesses():
+			targets = "etcd@cp-1"
+		case v.targets == oneLink, v.targets == twoGroups:
+			targets = "cp-1 cp-2"
 		}
-		if len(v.shape) > 1 && v.shape[0] == v.shape[1] { // two places
-			words[3] = "cp-2"
-		}
-		if v.forDefault < 0 {
-			words = append(words, "--for=1s")
-		}
+		words := append([]string{"fault", v.name, targets}, v.example()...)
 		l := newLab()
 		result := l.typed(t, NewSession(l, "admin"), strings.Join(words, " "))
 		require.Empty(t, result.Stderr, v.name)
@@ -240,7 +253,7 @@ func TestFaultSaysWhatItCannotDo(t *testing.T) {
 		"fault isolate holder/kube-controller-manager": "fault isolate: no instance holds the lock of kube-controller-manager now\n",
 		"fault partition cp-1,cp-2 cp-2":               "fault partition: cp-2 is in both groups\n",
 		"fault crash $X":                               "fault crash: no target; usage: fault crash TARGET...\n",
-		"fault pause cp-1":                             "fault pause: --for is missing or below 0; usage: fault pause COMPONENT@TARGET|TARGET --for 60s\n",
+		"fault pause cp-1":                             "fault pause: --for is missing or negative; usage: fault pause COMPONENT@TARGET|TARGET --for 60s\n",
 		"fault kill worker-1":                          "fault kill: \"worker-1\": fault kill wants COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash\n",
 	} {
 		l := newLab()
@@ -403,7 +416,7 @@ func TestInterruptEndsWhatRunsAndKeepsTheSession(t *testing.T) {
 }
 
 func TestEveryFaultVerbHasAnExampleThatChecks(t *testing.T) {
-	for _, v := range faultVerbs() {
+	for _, v := range faultKinds {
 		assert.Contains(t, v.usage, "fault "+v.name)
 		assert.NotEmpty(t, v.help)
 	}

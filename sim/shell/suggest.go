@@ -18,16 +18,16 @@ func FaultsOn(targets ...string) []Suggestion {
 	process := strings.Contains(all, "@")
 	several := strings.Contains(all, ",")
 	var found []Suggestion
-	for _, v := range faultVerbs() {
+	for _, v := range faultKinds {
 		fits := !pod && !process
-		switch {
-		case v.name == "kill":
+		switch v.targets {
+		case eachProcessOrPod:
 			fits = pod || process
-		case v.shape[0] == "C+":
+		case eachProcess:
 			fits = !pod
-		case v.shape[0] == "T":
+		case oneLink:
 			fits = fits && len(targets) == 2 && !several
-		case v.shape[0] == "G":
+		case twoGroups:
 			fits = fits && len(targets) == 2
 		}
 		if fits {
@@ -40,7 +40,7 @@ func FaultsOn(targets ...string) []Suggestion {
 var optional = regexp.MustCompile(` \[[^\]]*\]`)
 
 // example returns what must follow the targets, as the usage has it: 500ms, or --for 60s.
-func (v *faultVerb) example() []string {
+func (v *faultKind) example() []string {
 	return slices.DeleteFunc(strings.Fields(optional.ReplaceAllString(v.usage, "")), func(word string) bool {
 		return !strings.HasPrefix(word, "--") && (word[0] < '0' || word[0] > '9')
 	})

@@ -90,6 +90,8 @@ func (w *writer) check(r *Recording) {
 			w.refuse(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.Verb == "lose-disk":
 			w.refuse(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
+		case !strings.Contains(script, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
+			w.refuse(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
 			w.refuse(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
 		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.Admin):

@@ -119,7 +119,8 @@ func (c *Cockpit) start() {
 func outlastsHeal(kind hardware.FaultKind) bool {
 	switch kind {
 	case hardware.FaultPoweredOff, hardware.FaultBooting, hardware.FaultShuttingDown, hardware.FaultMachinePaused,
-		hardware.FaultProcessPaused, hardware.FaultServiceStopped, hardware.FaultEtcdFailing:
+		hardware.FaultProcessPaused, hardware.FaultServiceStopped, hardware.FaultEtcdFailing,
+		hardware.FaultCertificateExpired:
 		return true
 	}
 	return false

@@ -187,14 +187,29 @@ func faults(verbs string, targets ...string) string {
 
 // faultsNow returns lines with the faults of a target that have an effect in the current state of its machines.
 func (f *frame) faultsNow(target string, machines []string) string {
-	verbs := "lose-disk"
+	var anyOn, anyOff, anyFault bool
 	for _, m := range machines {
-		verbs += map[bool]string{true: " crash reboot pause isolate slow-disk full-disk skew-clock", false: " start"}[f.on(m)]
-		if len(f.current(story.FaultChange, m).Faults) > 0 {
-			verbs += " heal"
+		anyOn = anyOn || f.on(m)
+		anyOff = anyOff || !f.on(m)
+		anyFault = anyFault || len(f.current(story.FaultChange, m).Faults) > 0
+	}
+	var verbs []string
+	for _, s := range shell.FaultsOn(target) {
+		verb := strings.Fields(s.Command)[1]
+		useful := anyOn
+		switch verb {
+		case "start":
+			useful = anyOff
+		case "heal":
+			useful = anyFault
+		case "lose-disk":
+			useful = true
+		}
+		if useful {
+			verbs = append(verbs, verb)
 		}
 	}
-	return faults(verbs, target)
+	return faults(strings.Join(verbs, " "), target)
 }
 
 // commandsFor returns the menu of a row, and the facts for it.

@@ -108,7 +108,6 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 			if live == nil { // the informer may not know a pod yet
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}
-			add = false
 			leaving = err == nil && !used(live, claim)
 			if leaving {
 				err = setProtection(p, c.client, claim, api.ClaimProtection, false)

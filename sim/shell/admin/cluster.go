@@ -83,8 +83,8 @@ type Faults interface {
 	SlowLink(a, b string, latency, jitter time.Duration) error
 	DropLink(a, b string, perMillion int64) error
 
-	SlowDisk(machine string, fsync, p99 time.Duration) error // p99 0: every fsync takes the same time
-	FullDisk(machine string) error
+	// Inject causes a fault that only changes the hardware of one machine, which may be powered off.
+	Inject(machine string, fault hardware.Injection) error
 	LoseDisk(machine string) error
 	SkewClock(machine string, d time.Duration) error
 

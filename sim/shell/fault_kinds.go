@@ -1,0 +1,279 @@
+package shell
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"ksim/sim/hardware"
+)
+
+// faultKind is one verb of the fault command. Help, completion, argument checks, the menus of the terminal UI and the
+// injection itself all come from its entry in faultKinds.
+type faultKind struct {
+	name  string
+	usage string
+	help  string
+
+	targets     targetForm
+	value       valueForm // the last positional argument, if there is one
+	allowsAdmin bool      // the administrator's workstation is a valid target
+	tracking    victimTracking
+
+	// flags declares the flags of the verb, and validate checks them after parsing. Both are optional.
+	flags    func(*pflag.FlagSet, *faultOptions)
+	validate func(*pflag.FlagSet, faultOptions) error
+
+	// inject causes the fault. It is called once for each machine, process or pod, and only once for the other forms
+	// of targets.
+	inject func(Faults, faultTarget, faultOptions) error
+}
+
+// targetForm is the syntax of a fault's targets.
+type targetForm int
+
+const (
+	eachMachine      targetForm = iota // one or more machines
+	eachProcess                        // one or more of COMPONENT@TARGET, or whole machines
+	eachProcessOrPod                   // one or more of COMPONENT@TARGET or pod/NAME
+	oneLink                            // exactly two machines
+	twoGroups                          // two comma-separated groups of machines
+	anyMachines                        // any number of machines, including none
+)
+
+// valueForm is the syntax of the argument that follows a fault's targets.
+type valueForm int
+
+const (
+	noValue valueForm = iota
+	durationValue
+	signedDurationValue
+	percentageValue
+)
+
+// victimTracking says how a fault treats moving targets such as etcd/leader, which name another machine soon after a
+// fault has hit them.
+type victimTracking int
+
+const (
+	recordImpaired victimTracking = iota // remember the machine until its fault is healed
+	recordCrashed                        // remember the machine until it is powered on
+	untracked                            // the fault ends by itself
+	reuseCrashed                         // target the remembered machines, preferring crashed ones
+	reuseImpaired                        // target the remembered machines, preferring impaired ones
+)
+
+// faultTarget is a resolved target. The fault's targetForm determines which fields are set.
+type faultTarget struct {
+	machine   string
+	component string      // "" for the whole machine
+	pod       string      // set instead of machine and component
+	machines  []string    // for oneLink and anyMachines
+	groups    [2][]string // for twoGroups
+}
+
+// faultOptions holds the value and the flags of a fault command.
+type faultOptions struct {
+	duration   time.Duration // the positional duration, or --for
+	perMillion int64         // the positional percentage, in millionths
+	jitter     time.Duration
+	p99        time.Duration
+	oneWay     bool
+	reject     bool
+	namespace  string
+}
+
+// defaultRebootTime is how long a reboot takes without --for. A heuristic: a typical server is back by then.
+const defaultRebootTime = 90 * time.Second
+
+// faultKinds lists the verbs of the fault command, in the order of its help text.
+var faultKinds = []faultKind{
+	{
+		name:     "crash",
+		usage:    "fault crash TARGET...",
+		help:     "cut the power; data not yet on disk is lost",
+		tracking: recordCrashed,
+		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
+	},
+	{
+		name:     "start",
+		usage:    "fault start TARGET...",
+		help:     "switch the machine on again",
+		tracking: reuseCrashed,
+		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.Start(t.machine) },
+	},
+	{
+		name:     "reboot",
+		usage:    "fault reboot TARGET... [--for 90s]",
+		help:     "shut down cleanly, then start again",
+		tracking: untracked,
+		flags: func(flags *pflag.FlagSet, o *faultOptions) {
+			flags.DurationVar(&o.duration, "for", defaultRebootTime, "")
+		},
+		validate: validateFor,
+		inject:   func(f Faults, t faultTarget, o faultOptions) error { return f.Reboot(t.machine, o.duration) },
+	},
+	{
+		name:     "kill",
+		usage:    "fault kill COMPONENT@TARGET | pod/NAME [-n NS]",
+		help:     "end a process with SIGKILL; its supervisor restarts it",
+		targets:  eachProcessOrPod,
+		tracking: untracked,
+		flags: func(flags *pflag.FlagSet, o *faultOptions) {
+			flags.StringVarP(&o.namespace, "namespace", "n", "default", "")
+		},
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			if t.pod != "" {
+				return f.KillPod(o.namespace, t.pod)
+			}
+			return f.Kill(t.component, t.machine)
+		},
+	},
+	{
+		name:     "pause",
+		usage:    "fault pause COMPONENT@TARGET|TARGET --for 60s",
+		help:     "suspend a process or a machine for that time",
+		targets:  eachProcess,
+		tracking: untracked,
+		flags: func(flags *pflag.FlagSet, o *faultOptions) {
+			flags.DurationVar(&o.duration, "for", -1, "") // the negative default makes the flag required
+		},
+		validate: validateFor,
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			return f.Pause(t.component, t.machine, o.duration)
+		},
+	},
+	{
+		name:   "isolate",
+		usage:  "fault isolate TARGET...",
+		help:   "cut the machine off from every other one",
+		inject: func(f Faults, t faultTarget, _ faultOptions) error { return f.Isolate(t.machine) },
+	},
+	{
+		name:        "partition",
+		usage:       "fault partition A,B C,D [--one-way] [--reject]",
+		help:        "cut the connection between two groups of machines",
+		targets:     twoGroups,
+		allowsAdmin: true,
+		flags: func(flags *pflag.FlagSet, o *faultOptions) {
+			flags.BoolVar(&o.oneWay, "one-way", false, "")
+			flags.BoolVar(&o.reject, "reject", false, "")
+		},
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			return f.Partition(t.groups[0], t.groups[1], o.oneWay, o.reject)
+		},
+	},
+	{
+		name:        "slow-link",
+		usage:       "fault slow-link A B 200ms [--jitter 50ms]",
+		help:        "add latency between two machines",
+		targets:     oneLink,
+		value:       durationValue,
+		allowsAdmin: true,
+		flags:       func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.jitter, "jitter", 0, "") },
+		validate: func(_ *pflag.FlagSet, o faultOptions) error {
+			if o.jitter < 0 {
+				return errors.New("--jitter must not be negative")
+			}
+			return nil
+		},
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			return f.SlowLink(t.machines[0], t.machines[1], o.duration, o.jitter)
+		},
+	},
+	{
+		name:        "drop-link",
+		usage:       "fault drop-link A B 20%",
+		help:        "lose packets between two machines",
+		targets:     oneLink,
+		value:       percentageValue,
+		allowsAdmin: true,
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			return f.DropLink(t.machines[0], t.machines[1], o.perMillion)
+		},
+	},
+	{
+		name:  "slow-disk",
+		usage: "fault slow-disk TARGET... 500ms [--p99 2s]",
+		help:  "make each fsync take that long",
+		value: durationValue,
+		flags: func(flags *pflag.FlagSet, o *faultOptions) { flags.DurationVar(&o.p99, "p99", 0, "") },
+		validate: func(flags *pflag.FlagSet, o faultOptions) error {
+			if flags.Changed("p99") && (o.p99 < o.duration || o.duration == 0) {
+				return errors.New("--p99 must be at least the time of an fsync, which must be above 0")
+			}
+			return nil
+		},
+		inject: func(f Faults, t faultTarget, o faultOptions) error {
+			message := fmt.Sprintf("an fsync on %s takes %s", t.machine, o.duration)
+			if o.p99 > o.duration {
+				message += ", and one in a hundred more than " + o.p99.String()
+			}
+			return f.Inject(t.machine, hardware.Injection{
+				Reason:  "DiskSlowed",
+				Message: message,
+				Apply:   func(m *hardware.Machine) { m.Disk().SetSlow(o.duration, o.p99) },
+			})
+		},
+	},
+	{
+		name:  "full-disk",
+		usage: "fault full-disk TARGET...",
+		help:  "leave no free space on the disk",
+		inject: func(f Faults, t faultTarget, _ faultOptions) error {
+			return f.Inject(t.machine, hardware.Injection{
+				Reason:  "DiskFull",
+				Message: fmt.Sprintf("the disk of %s is full", t.machine),
+				Apply:   func(m *hardware.Machine) { m.Disk().SetFull(true) },
+			})
+		},
+	},
+	{
+		name:     "lose-disk",
+		usage:    "fault lose-disk TARGET...",
+		help:     "erase the disk",
+		tracking: reuseCrashed,
+		inject:   func(f Faults, t faultTarget, _ faultOptions) error { return f.LoseDisk(t.machine) },
+	},
+	{
+		name:   "skew-clock",
+		usage:  "fault skew-clock TARGET... 30s",
+		help:   "move the wall clock by that time",
+		value:  signedDurationValue,
+		inject: func(f Faults, t faultTarget, o faultOptions) error { return f.SkewClock(t.machine, o.duration) },
+	},
+	{
+		name:        "heal",
+		usage:       "fault heal [TARGET...]",
+		help:        "end network, disk and clock faults, there or everywhere",
+		targets:     anyMachines,
+		allowsAdmin: true,
+		tracking:    reuseImpaired,
+		inject:      func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
+	},
+}
+
+// validateFor checks the flag --for.
+func validateFor(_ *pflag.FlagSet, o faultOptions) error {
+	if o.duration < 0 {
+		return errors.New("--for is missing or negative")
+	}
+	return nil
+}
+
+// findFaultKind returns a copy of the entry of faultKinds for a verb, or nil if there is none.
+func findFaultKind(verb string) *faultKind {
+	i := slices.IndexFunc(faultKinds, func(kind faultKind) bool { return kind.name == verb })
+	if i < 0 {
+		return nil
+	}
+	return new(faultKinds[i])
+}
+
+// targetsProcesses reports whether the fault accepts targets of the form COMPONENT@TARGET.
+func (k *faultKind) targetsProcesses() bool {
+	return k.targets == eachProcess || k.targets == eachProcessOrPod
+}
