@@ -33,6 +33,7 @@ var exceptions = []exception{
 	{"sim/api/codec_after.go", "virtual-time", "unsafe", 0, "finds that a struct is a shallow copy of another"},
 	{"sim/raft/election_timer.go", "virtual-time", "unsafe", 0, "the raft library's election timeouts are a private field"},
 	{"sim/raft/mvcc/store.go", "virtual-time", "unsafe", 0, "keys as strings, values by their first byte; they never change"},
+	{"internal/scenario/runner/clients.go", "no-mutable-state", "etcdProtocol", 0, "set once, during initialization"},
 	{kubeletTypes, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"internal/ui/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"ksim/internal/report/printable"
+	_ "ksim/internal/scenario/runner/etcdclients" // enables the etcd ports
 	"ksim/sim/gateway"
 )
 

@@ -1,6 +1,8 @@
 package runner
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"k8s.io/utils/ptr"
@@ -10,6 +12,23 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
 )
+
+// etcdProtocol creates the gRPC protocol of etcd. It is nil unless the program imports package etcdclients.
+var etcdProtocol func(release *api.Release, apiServers bool) gateway.Protocol
+
+// RegisterEtcdProtocol enables real etcd clients. It must be called during initialization.
+func RegisterEtcdProtocol(protocol func(release *api.Release, apiServers bool) gateway.Protocol) {
+	etcdProtocol = protocol
+}
+
+// checkProtocols returns an error if the scenario has recorded requests that this program cannot replay.
+func checkProtocols(s *scenario.Scenario) error {
+	usesEtcd := slices.ContainsFunc(s.Messages, func(m *gateway.Message) bool { return m.API == gateway.Etcd })
+	if usesEtcd && etcdProtocol == nil {
+		return fmt.Errorf("%s has recorded requests of an etcd client; only the ksim command can replay those", s.Name)
+	}
+	return nil
+}
 
 // Clients returns the real clients of the run, which connect from the administrator's machine.
 func (r *Run) Clients() *gateway.Clients {

@@ -5,13 +5,15 @@ package runner
 import (
 	"ksim/sim/api"
 	"ksim/sim/gateway"
-	"ksim/sim/gateway/etcdapi"
 	"ksim/sim/gateway/kubeapi"
 	"ksim/sim/node/containerd"
 )
 
-// protocols are what real clients can speak.
+// protocols returns the wire protocols that real clients can use, by API name.
 func protocols(release *api.Release, apiServers bool, registry *containerd.Registry) map[string]gateway.Protocol {
-	return map[string]gateway.Protocol{gateway.Kubernetes: kubeapi.Protocol(registry),
-		gateway.Etcd: etcdapi.Protocol(release, apiServers)}
+	served := map[string]gateway.Protocol{gateway.Kubernetes: kubeapi.Protocol(registry)}
+	if etcdProtocol != nil {
+		served[gateway.Etcd] = etcdProtocol(release, apiServers)
+	}
+	return served
 }

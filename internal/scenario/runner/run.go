@@ -119,6 +119,9 @@ func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkProtocols(s); err != nil {
+		return nil, err
+	}
 	build := options.Build
 	if build == nil {
 		build = Build

@@ -4,15 +4,17 @@
 // v3.6). Leaves out: users and roles, enabling a downgrade, RangeStream, the lock, election and health services
 // (etcdctl does not use them), the JSON gateway, metrics.
 //
-// The package only translates: every answer comes from the simulated member, over the simulated connection. It has its
-// own small codec, because the package of etcd's messages brings the gRPC runtime with it.
+// The package only translates: every answer comes from the simulated member, over the simulated connection.
 //
-// Start reading at connection.handle; methods.go lists the calls, and messages.go their fields.
+// Start reading at connection.handle. requests.go and responses.go convert between etcd's messages and those of sim/raft.
 package etcdapi
 
 import (
 	"fmt"
 	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -103,15 +105,16 @@ func (r *rpc) serve(p *sim.Proc) error {
 	if strings.HasPrefix(name, "Auth/") {
 		return unimplemented("ksim does not model etcd's users and roles (%s); use only the client certificate", name)
 	}
-	request := requestOf(name)
-	if request == nil {
+	message := newRequest(name)
+	if message == nil {
 		return unimplemented("ksim does not model %s", r.URL)
 	}
-	if ok, err := r.receive(p, request); err != nil {
+	if ok, err := r.receive(p, message); err != nil {
 		return err
 	} else if !ok {
 		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
 	}
+	request := memberRequest(message)
 	if r.read {
 		if err := checkValues(api.CodecOf(p.Kernel()), request); err != nil {
 			return err
@@ -122,27 +125,30 @@ func (r *rpc) serve(p *sim.Proc) error {
 	}
 	response, err := r.member.Do(p, r.metadata, request)
 	if err == nil && r.Heard() {
-		r.answer(response)
+		r.respond(response)
 	}
 	return err
 }
 
 // receive waits for the client's next message, and decodes it. ok is false if the client has sent all.
-func (r *rpc) receive(p *sim.Proc, into any) (ok bool, err error) {
+func (r *rpc) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
 	data, ok := r.Next(p)
 	if limit := r.member.MaxMessageBytes(); len(data) > limit {
 		return false, &raft.Error{Code: raft.ResourceExhausted,
 			Text: fmt.Sprintf("grpc: received message larger than max (%d vs. %d)", len(data), limit)}
 	}
-	return ok, unmarshal([]byte(data), into)
+	return ok, decodeRequest([]byte(data), into)
 }
 
 // send adds a message to the answer.
-func (r *rpc) send(message any) {
-	if r.Heard() {
-		r.begin()
-		r.Write(marshal(message))
+func (r *rpc) send(message proto.Message) {
+	if !r.Heard() {
+		return
 	}
+	data, err := proto.Marshal(message)
+	sim.Assert(err == nil, "cannot encode %T: %v", message, err)
+	r.begin()
+	r.Write(data)
 }
 
 func (r *rpc) begin() {
@@ -166,17 +172,17 @@ func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
 // keepAlive renews a lease for each message.
 func (r *rpc) keepAlive(p *sim.Proc) error {
 	for {
-		request := &raft.LeaseKeepAliveRequest{}
+		request := &pb.LeaseKeepAliveRequest{}
 		r.Waits = gateway.ForNothing
 		if ok, err := r.receive(p, request); !ok || err != nil {
 			return err
 		}
 		r.Waits = gateway.ForAnswer
-		response, err := r.member.Do(p, r.metadata, request)
+		response, err := r.member.Do(p, r.metadata, &raft.LeaseKeepAliveRequest{ID: request.ID})
 		if err != nil {
 			return err
 		}
-		r.send(response)
+		r.respond(response)
 	}
 }
 

@@ -11,57 +11,6 @@ import (
 	"ksim/sim/raft"
 )
 
-// requestOf returns an empty request for a method that takes one message; nil: the method is not modelled.
-func requestOf(method string) any {
-	switch method {
-	case "KV/Range":
-		return &raft.RangeRequest{}
-	case "KV/Put":
-		return &raft.PutRequest{}
-	case "KV/DeleteRange":
-		return &raft.DeleteRangeRequest{}
-	case "KV/Txn":
-		return &raft.TxnRequest{}
-	case "KV/Compact":
-		return &raft.CompactionRequest{}
-	case "Lease/LeaseGrant":
-		return &raft.LeaseGrantRequest{}
-	case "Lease/LeaseRevoke":
-		return &raft.LeaseRevokeRequest{}
-	case "Lease/LeaseTimeToLive":
-		return &raft.LeaseTimeToLiveRequest{}
-	case "Lease/LeaseLeases":
-		return &raft.LeaseLeasesRequest{}
-	case "Cluster/MemberList":
-		return &raft.MemberListRequest{}
-	case "Cluster/MemberAdd":
-		return &raft.MemberAddRequest{}
-	case "Cluster/MemberRemove":
-		return &raft.MemberRemoveRequest{}
-	case "Cluster/MemberUpdate":
-		return &raft.MemberUpdateRequest{}
-	case "Cluster/MemberPromote":
-		return &raft.MemberPromoteRequest{}
-	case "Maintenance/Alarm":
-		return &raft.AlarmRequest{}
-	case "Maintenance/Status":
-		return &raft.StatusRequest{}
-	case "Maintenance/Defragment":
-		return &raft.DefragmentRequest{}
-	case "Maintenance/Hash":
-		return &raft.HashRequest{}
-	case "Maintenance/HashKV":
-		return &raft.HashKVRequest{}
-	case "Maintenance/Snapshot":
-		return &raft.SnapshotRequest{}
-	case "Maintenance/MoveLeader":
-		return &raft.MoveLeaderRequest{}
-	case "Maintenance/Downgrade":
-		return &raft.DowngradeRequest{}
-	}
-	return nil
-}
-
 // checkMethod refuses a method that came with a later release than the member's.
 func (r *rpc) checkMethod(method string) error {
 	minor := 0

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"ksim/sim/api"
@@ -29,9 +30,9 @@ func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 	remaining := len(file) - sha256.Size
 	for chunk := range slices.Chunk(file[:remaining], snapshotChunk) {
 		remaining -= len(chunk)
-		r.send(&snapshotResponse{uint64(remaining), chunk, version})
+		r.send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: chunk, Version: version})
 	}
-	r.send(&snapshotResponse{0, file[len(file)-sha256.Size:], version})
+	r.send(&pb.SnapshotResponse{Blob: file[len(file)-sha256.Size:], Version: version})
 }
 
 // readableIn returns a function that gives a stored object a version that a real API server of the release knows. ksim

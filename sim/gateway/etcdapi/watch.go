@@ -3,6 +3,9 @@ package etcdapi
 import (
 	"slices"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
 	"ksim/sim"
 	"ksim/sim/gateway"
 	"ksim/sim/raft"
@@ -35,7 +38,7 @@ func (s *watchStream) serve(p *sim.Proc) error {
 		}
 	}()
 	for s.owe(0); ; s.owe(-1) {
-		var request watchRequest
+		var request pb.WatchRequest
 		ok, err := s.receive(p, &request)
 		if err != nil {
 			return err
@@ -46,11 +49,11 @@ func (s *watchStream) serve(p *sim.Proc) error {
 		}
 		s.owe(1)
 		switch {
-		case request.Create != nil:
-			err = s.create(p, request.Create)
-		case request.Cancel != nil:
-			err = s.cancel(p, request.Cancel.ID)
-		case request.Progress != nil:
+		case request.GetCreateRequest() != nil:
+			err = s.create(p, request.GetCreateRequest())
+		case request.GetCancelRequest() != nil:
+			err = s.cancel(p, request.GetCancelRequest().WatchId)
+		case request.GetProgressRequest() != nil:
 			err = s.progress(p)
 		}
 		if err != nil {
@@ -77,24 +80,32 @@ func (s *watchStream) find(id int64) int {
 }
 
 // create opens a watch, and waits until the member has confirmed or refused it.
-func (s *watchStream) create(p *sim.Proc, r *watchCreate) error {
-	if r.ID != 0 && s.find(r.ID) >= 0 {
+func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
+	if r.WatchId != 0 && s.find(r.WatchId) >= 0 {
 		return s.refuse(p, "mvcc: duplicate watch ID provided on the WatchStream")
 	}
-	r.NoPut, r.NoDelete = slices.Contains(r.Filters, noPut), slices.Contains(r.Filters, noDelete)
-	w := &watch{id: r.ID, oneKey: len(r.RangeEnd) == 0}
+	request := &raft.WatchRequest{
+		Key:            r.Key,
+		RangeEnd:       r.RangeEnd,
+		StartRevision:  r.StartRevision,
+		ProgressNotify: r.ProgressNotify,
+		NoPut:          slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT),
+		NoDelete:       slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE),
+		PrevKv:         r.PrevKv,
+	}
+	w := &watch{id: r.WatchId, oneKey: len(r.RangeEnd) == 0}
 	created := sim.NewFuture[bool]()
-	w.call = s.member.Start(s.metadata, &r.WatchRequest, func(response any, err error, more bool) {
+	w.call = s.member.Start(s.metadata, request, func(response any, err error, more bool) {
 		if !more {
 			created.Resolve(false, err)
 			return
 		}
-		m := &watchResponse{WatchResponse: *response.(*raft.WatchResponse), ID: w.id}
+		m := watchMessage(w.id, response.(*raft.WatchResponse))
 		switch {
 		case m.Created && m.Canceled:
-			m.ID = noWatch
+			m.WatchId = noWatch
 		case m.Created:
-			m.ID = s.add(w)
+			m.WatchId = s.add(w)
 			created.Resolve(true, nil)
 		case m.CompactRevision != 0:
 			m.Header.Revision = 0
@@ -134,14 +145,14 @@ func (s *watchStream) add(w *watch) int64 {
 }
 
 // sendEvents sends a response; if the client allows it, in fragments that are smaller than the largest message.
-func (s *watchStream) sendEvents(m *watchResponse, inFragments bool) {
+func (s *watchStream) sendEvents(m *pb.WatchResponse, inFragments bool) {
 	if inFragments && s.Heard() {
 		const rest = 64 // the header and the ID take less
 		all := m.Events
 		first := 0
 		size := rest
 		for i := range all {
-			n := len(appendPart(nil, 11, marshal(&all[i])))
+			n := proto.Size(&pb.WatchResponse{Events: all[i : i+1]})
 			size += n
 			if size >= s.member.MaxMessageBytes() && i > first {
 				m.Events, m.Fragment = all[first:i], true
@@ -173,7 +184,7 @@ func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) e
 	state, err := s.member.Do(p, raft.Metadata{}, &raft.WatchStateRequest{})
 	if err == nil {
 		response.Header = state.(*raft.WatchStateResponse).Header
-		s.send(&watchResponse{WatchResponse: response, ID: id})
+		s.send(watchMessage(id, &response))
 	}
 	return err
 }
@@ -187,7 +198,7 @@ func (s *watchStream) progress(p *sim.Proc) error {
 	done := sim.NewFuture[bool]()
 	defer s.member.Cancel(s.member.Start(raft.Metadata{}, request, func(response any, err error, _ bool) {
 		if state, ok := response.(*raft.WatchStateResponse); ok && state.Progress {
-			s.send(&watchResponse{WatchResponse: raft.WatchResponse{Header: state.Header}, ID: noWatch})
+			s.send(watchMessage(noWatch, &raft.WatchResponse{Header: state.Header}))
 		}
 		done.Resolve(true, err)
 	}))

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/validation"
@@ -99,7 +100,7 @@ func unwrap(body []byte, into readable) error {
 func (x *exchange) readObject() error {
 	var wire readable = x.wireType()
 	if x.mapping.GVK == api.CustomResourceDefinitions.GVK {
-		wire = &wireDefinition{}
+		wire = &apiextensionsv1.CustomResourceDefinition{}
 	}
 	text, twice, err := x.bodyAsJSON(wire)
 	if err != nil {
