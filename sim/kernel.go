@@ -173,9 +173,6 @@ func (k *Kernel) caught(v any) error {
 // step does Step's work; a panic passes through it.
 func (k *Kernel) step() {
 	due := k.queue.pop()
-	if near := k.queue.near; len(near) > 0 {
-		_ = *k.event(near[0].n).scope // the next one's are in no cache: they come while this event runs
-	}
 	e := k.event(due.n)
 	scope := e.scope
 	if !scope.alive {

@@ -31,11 +31,7 @@ const unknownTail = "\x1a\x00\x22\x00"
 
 // message is what the generated types of k8s.io/api can do.
 type message interface {
-	encodable
 	Unmarshal([]byte) error
-}
-
-type encodable interface {
 	Size() int
 	MarshalToSizedBuffer([]byte) (int, error) // to the end of the buffer
 }
@@ -53,10 +49,10 @@ func envelopeFor(apiVersion, kind string) []byte {
 
 // Encode returns the bytes that are stored for an object. The object is as it was when Encode returns.
 // Errors: an object that no resource of the API has and that is not unstructured.
-func Encode(obj Object) ([]byte, error) { return EncodeAfter(nil, obj, Stored{}) }
+func Encode(obj Object) ([]byte, error) { return EncodeInto(nil, obj) }
 
-// EncodeAfter is Encode for a caller that may know the version before, and may have room for the bytes.
-func EncodeAfter(room []byte, obj Object, before Stored) ([]byte, error) {
+// EncodeInto is like Encode, but reuses the memory of buffer if it is large enough.
+func EncodeInto(buffer []byte, obj Object) ([]byte, error) {
 	version := obj.GetResourceVersion()
 	if version != "" {
 		obj.SetResourceVersion("")
@@ -66,16 +62,13 @@ func EncodeAfter(room []byte, obj Object, before Stored) ([]byte, error) {
 		return u.MarshalJSON()
 	}
 	r := ResourceOf(obj)
-	m, ok := obj.(encodable)
+	m, ok := obj.(message)
 	if r == nil || !ok {
 		return nil, fmt.Errorf("no kind is registered for the type %T", obj)
 	}
-	if pod, ok := withKnownSpec(obj, before); ok {
-		m = pod
-	}
 	size := m.Size()
 	head := len(r.envelope) + 1 + varintLen(uint64(size))
-	value := slices.Grow(room[:0], head+size+len(unknownTail))[:head+size+len(unknownTail)]
+	value := slices.Grow(buffer[:0], head+size+len(unknownTail))[:head+size+len(unknownTail)]
 	n := copy(value, r.envelope)
 	value[n] = 0x12 // field 2, raw
 	binary.PutUvarint(value[n+1:], uint64(size))

@@ -7,13 +7,11 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"google.golang.org/protobuf/encoding/protowire"
-	corev1 "k8s.io/api/core/v1"
 )
 
-// Most writes change few fields of an object. Encoding and decoding only these saves time, and the versions of an
+// Most writes change few fields of an object. Decoding only these saves time, and the versions of an
 // object share the memory of the other fields.
 
 // errIrregular says that a message has a field that its type lacks, or has its fields in an unusual order.
@@ -167,45 +165,4 @@ func content(field []byte) []byte {
 	_, _, n := protowire.ConsumeTag(field)
 	m, _ := protowire.ConsumeBytes(field[max(n, 0):])
 	return m
-}
-
-// knownSpec encodes a pod whose spec is already encoded. Most writes of a pod change its status.
-type knownSpec struct {
-	pod  *corev1.Pod
-	spec []byte // field 2 of the message
-}
-
-// withKnownSpec reports whether obj is a pod whose spec is a shallow copy of the one before.
-func withKnownSpec(obj Object, before Stored) (*knownSpec, bool) {
-	pod, isPod := obj.(*corev1.Pod)
-	old, wasPod := before.Object.(*corev1.Pod)
-	type bits = [unsafe.Sizeof(pod.Spec)]byte
-	if !isPod || !wasPod || *(*bits)(unsafe.Pointer(&pod.Spec)) != *(*bits)(unsafe.Pointer(&old.Spec)) {
-		return nil, false
-	}
-	was, _ := rawMessage(Pods, before.Value) // if it is JSON, no spec is found
-	meta, _ := leading(was, 1)
-	spec, count := leading(was[len(meta):], 2)
-	return &knownSpec{pod, spec}, count == 1
-}
-
-func (k *knownSpec) Size() int {
-	return 1 + protowire.SizeBytes(k.pod.ObjectMeta.Size()) + len(k.spec) + 1 + protowire.SizeBytes(k.pod.Status.Size())
-}
-
-func (k *knownSpec) MarshalToSizedBuffer(room []byte) (int, error) {
-	rest, err := prepend(room, 3, &k.pod.Status)
-	if err == nil {
-		rest = rest[:len(rest)-copy(rest[len(rest)-len(k.spec):], k.spec)]
-		rest, err = prepend(rest, 1, &k.pod.ObjectMeta)
-	}
-	return len(room) - len(rest), err
-}
-
-// prepend writes a message as a field to the end of room, and returns the room that is left.
-func prepend(room []byte, number protowire.Number, m encodable) ([]byte, error) {
-	size, err := m.MarshalToSizedBuffer(room)
-	rest := room[:len(room)-1-protowire.SizeBytes(size)]
-	protowire.AppendVarint(protowire.AppendTag(rest, number, protowire.BytesType), uint64(size))
-	return rest, err
 }

@@ -217,22 +217,6 @@ func TestCodecMakesOfKnownPartsWhatDecodeMakesOfThem(t *testing.T) {
 	}
 }
 
-func TestAPodIsEncodedTheSameWhetherOrNotTheVersionBeforeIsKnown(t *testing.T) {
-	for seed := range int64(20) {
-		old, other := filled(Pods, seed).(*corev1.Pod), filled(Pods, seed+1).(*corev1.Pod)
-		value, err := Encode(old)
-		require.NoError(t, err)
-		for _, spec := range []corev1.PodSpec{old.Spec, other.Spec} {
-			pod := &corev1.Pod{ObjectMeta: other.ObjectMeta, Spec: spec, Status: other.Status}
-			want, err := Encode(pod)
-			require.NoError(t, err)
-			got, err := EncodeAfter(nil, pod, Stored{value, old})
-			require.NoError(t, err)
-			require.Equal(t, want, got, "seed %d", seed)
-		}
-	}
-}
-
 func TestSameLabels(t *testing.T) {
 	a, b := map[string]string{"a": "b"}, map[string]string{"a": "b"}
 	require.True(t, SameLabels(a, a))

@@ -140,9 +140,9 @@ func (w *world) listing(res *api.Resource) *listing {
 	decode := func(kv, was *mvcc.KeyValue, object api.Object) api.Object {
 		before := api.Stored{Object: object}
 		if object != nil {
-			before.Value = was.Value()
+			before.Value = was.Value
 		}
-		object, err := w.codec.DecodeAfter(res, kv.Value(), kv.ModRevision, before)
+		object, err := w.codec.DecodeAfter(res, kv.Value, kv.ModRevision, before)
 		if err != nil {
 			return nil
 		}

@@ -50,7 +50,6 @@ type restClient struct {
 	release   *api.Release // that its User-Agent names; nil: none
 	limiter   *limiter     // nil: no limit
 	spares    *exchangeSpares
-	resent    bool // it has sent a request a second time
 }
 
 // exchangeSpares is of exchanges that are over, and serves all clients again and again.
@@ -83,13 +82,6 @@ func CloseConnections(c api.Client) {
 	if rest := restOf(c); rest != nil {
 		rest.transport.Close()
 	}
-}
-
-// HasResent reports whether a client has ever sent a request a second time. The first server may still work on such a
-// request when the second one has answered, so its memory must not be used again.
-func HasResent(c api.Client) bool {
-	rest := restOf(c)
-	return rest != nil && rest.resent
 }
 
 // restOf returns the client that sends the requests of another one, nil if that is a test's.
@@ -238,7 +230,6 @@ func (e *exchange) Message(msg any) {
 func (e *exchange) Ended(answer any, err error) {
 	if wait, again := e.retryAfter(err); again {
 		e.attempts++
-		e.client.resent = true
 		e.retry = e.client.Scope().After(wait, "retry", e.again)
 		return
 	}

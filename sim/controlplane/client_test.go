@@ -136,7 +136,6 @@ func TestOnlyReadsAreSentAgainAfterABrokenConnection(t *testing.T) {
 	assert.False(t, read.done)
 	b.run(time.Second)
 	require.ErrorIs(t, read.err, hardware.ErrRefused, "the second try finds nobody")
-	assert.True(t, HasResent(b.client))
 }
 
 func TestWatchDeliversEventsWithTheirCauseAndEndsOnce(t *testing.T) {

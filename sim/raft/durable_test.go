@@ -164,7 +164,7 @@ func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
 	g.dc.SlowLink(g.machines[leader], g.machines[behind], 200*time.Millisecond, 0)
 	g.machines[behind].Disk().SetSlow(100*time.Millisecond, 0)
 	require.NoError(t, g.put(writer, "k", "new"))
-	require.Equal(t, "old", string(g.server(behind).store.Get([]byte("k")).Value()), "it has not heard of it yet")
+	require.Equal(t, "old", string(g.server(behind).store.Get([]byte("k")).Value), "it has not heard of it yet")
 	value, err := g.get(reader, "k")
 	require.NoError(t, err)
 	require.Equal(t, "new", value)

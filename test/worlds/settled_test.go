@@ -176,7 +176,7 @@ func (s *state) garbage() error {
 			}
 		}
 	}
-	if shop != nil && bytes.Contains(shop.Value(), []byte("deletionTimestamp")) {
+	if shop != nil && bytes.Contains(shop.Value, []byte("deletionTimestamp")) {
 		return fmt.Errorf("a deletion does not end: the Shop")
 	}
 	return nil

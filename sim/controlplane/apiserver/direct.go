@@ -81,7 +81,7 @@ func (d *directWatch) showEvent(e *raft.Event) {
 	}
 	var value []byte
 	if e.Type != raft.EventDelete {
-		ev.current, value = d.version(e.Kv), e.Kv.Value()
+		ev.current, value = d.version(e.Kv), e.Kv.Value
 	}
 	ev.cause, _ = d.server.family.saw(e.Kv.Name(), value, from, ev.revision)
 	if ev.current == nil && ev.previous == nil || !d.inScope(&ev) {

@@ -165,7 +165,7 @@ func (q *request) objectOf(v *version) api.Object {
 
 // create stores a new object and returns it as stored. Errors: AlreadyExists.
 func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, error) {
-	value, err := api.EncodeAfter(q.server.family.room(), obj, api.Stored{})
+	value, err := api.EncodeInto(q.server.family.room(), obj)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
@@ -281,8 +281,8 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 	w := write{name: v.kv.Name(), key: v.kv.Key, revision: v.kv.ModRevision, lease: next.lease, reason: reason,
 		names: v.namesIn(q.Resource)}
 	if !next.remove {
-		before.Value = v.kv.Value() // v may be out of date when the write is done
-		value, err := api.EncodeAfter(q.server.family.room(), next.object, before)
+		before.Value = v.kv.Value // v may be out of date when the write is done
+		value, err := api.EncodeInto(q.server.family.room(), next.object)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
@@ -350,7 +350,7 @@ func (q *request) timedOut() error {
 
 // decode returns the object of a stored value, shared by all.
 func (s *Server) decode(r *api.Resource, kv *raft.KeyValue) api.Object {
-	return s.decodeAfter(r, kv.Value(), kv.ModRevision, api.Stored{})
+	return s.decodeAfter(r, kv.Value, kv.ModRevision, api.Stored{})
 }
 
 // decodeAfter is decode for a value that follows another of the same object.

@@ -217,7 +217,7 @@ func (c *watchCache) process(e *raft.Event) {
 		c.order.sorted.Delete(key)
 	} else {
 		var known *names
-		ev.cause, known = family.saw(key, e.Kv.Value(), from, ev.revision)
+		ev.cause, known = family.saw(key, e.Kv.Value, from, ev.revision)
 		if ev.previous != nil {
 			known = ev.previous.names
 		}

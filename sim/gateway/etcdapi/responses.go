@@ -96,7 +96,7 @@ func keyValue(kv *raft.KeyValue) *mvccpb.KeyValue {
 		return nil
 	}
 	return &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision,
-		Version: kv.Version, Value: kv.Value(), Lease: kv.Lease}
+		Version: kv.Version, Value: kv.Value, Lease: kv.Lease}
 }
 
 func rangeResponse(m *raft.RangeResponse, h raft.ResponseHeader) *pb.RangeResponse {

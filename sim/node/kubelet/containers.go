@@ -247,8 +247,8 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 
 // tellStarted records the start; what a reader wants told of it is a restart.
 func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
-	trace := sim.Event{Level: sim.Detail, Related: kl.draft.words("node/", kl.config.nodeName)}
-	trace.Message = kl.draft.words("container ", spec.Name, " started")
+	trace := sim.Event{Level: sim.Detail, Related: "node/" + kl.config.nodeName}
+	trace.Message = "container " + spec.Name + " started"
 	if c.Attempt > 0 {
 		trace.Level = storyFor(pod)
 		trace.Message = fmt.Sprintf("container %s started again, restart %d", spec.Name, c.Attempt)
@@ -260,13 +260,13 @@ func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *conta
 func (kl *Kubelet) lifeMessage(what, name string) string {
 	switch minor := kl.options.Release.Minor; {
 	case minor >= 35:
-		return kl.draft.words("Container ", what)
+		return "Container " + what
 	case minor >= 32 && what == "created":
-		return kl.draft.words("Created container: ", name)
+		return "Created container: " + name
 	case what == "created":
-		return kl.draft.words("Created container ", name)
+		return "Created container " + name
 	}
-	return kl.draft.words("Started container ", name)
+	return "Started container " + name
 }
 
 // dropOldRuns removes all dead runs of a container but the last (pod_container_deletor.go, containersToKeep 1).
@@ -335,7 +335,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		if kl.options.Release.Minor >= 35 { // KubeletEnsureSecretPulledImages
 			access = " and can be accessed by the pod"
 		}
-		message := kl.draft.words("Container image ", strconv.Quote(spec.Image), " already present on machine", access)
+		message := "Container image " + strconv.Quote(spec.Image) + " already present on machine" + access
 		kl.recordIn(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.Detail})
 		return "", nil
 	}
@@ -353,7 +353,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ErrPull(spec.Image))
 	}
 	quoted := strconv.Quote(spec.Image)
-	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", kl.draft.words("Pulling image ", quoted),
+	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", "Pulling image "+quoted,
 		sim.Event{Level: sim.Detail})
 	took, err := kl.runtime.PullImage(p, spec.Image, b)
 	if err != nil {

@@ -33,5 +33,5 @@ func (c *statusMaker) ephemeral() []corev1.ContainerStatus {
 	for i := range c.pod.Spec.EphemeralContainers {
 		specs = append(specs, *ephemeral(c.pod, i))
 	}
-	return c.containers(nil, specs, c.old.EphemeralContainerStatuses, false)
+	return c.containers(specs, c.old.EphemeralContainerStatuses, false)
 }

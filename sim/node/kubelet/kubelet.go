@@ -56,7 +56,6 @@ type Kubelet struct {
 	workers   podWorkers
 	resyncs   resyncs
 	status    statusManager
-	draft     *draft
 	// The last name of an image that was found to be valid.
 	validImage string
 	probes     proberManager
@@ -100,7 +99,6 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.began, kl.startedBy = kl.kernel.Now(), kl.kernel.Cause()
 	kl.crashes = newBackoff(backOffPeriod, kl.config.crashLoopMax, kl.crashResetAfter())
 	kl.pulls = newBackoff(backOffPeriod, 5*time.Minute, 10*time.Minute)
-	kl.draft = draftOf(kl)
 	kl.hostIPs = []corev1.HostIP{{IP: kl.hostIP()}}
 	kl.known.init()
 	kl.workers.init(kl)

@@ -38,7 +38,6 @@ type leaseController struct {
 	timeout time.Duration
 
 	orEnsure bool // of the update under way
-	renewal  *renewal
 	answered func(*api.Response, error)
 }
 
@@ -75,19 +74,18 @@ func (c *leaseController) next() {
 
 // update writes a new renewTime over the lease known last. orEnsure says that failing five times is followed by ensure.
 func (c *leaseController) update(orEnsure bool) {
-	r := c.kl.draft.renewals.Take()
+	r := &renewal{}
 	r.lease, r.renewed = *c.latest, metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
 	r.lease.Spec.RenewTime = &r.renewed
 	r.request = api.Request{Verb: api.Update, Resource: api.Leases, Namespace: nodeLeaseNamespace, Name: c.latest.Name,
 		Object: &r.lease, Within: c.timeout}
-	c.orEnsure, c.renewal = orEnsure, r
+	c.orEnsure = orEnsure
 	c.kl.heartbeat.Start(&r.request, c.answered)
 }
 
 func (c *leaseController) updated(answer *api.Response, err error) {
 	orEnsure := c.orEnsure
-	if err == nil { // the server is done with it
-		c.kl.draft.renewals.Give(c.renewal)
+	if err == nil {
 		c.written(answer)
 		return
 	}

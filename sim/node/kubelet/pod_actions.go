@@ -113,7 +113,7 @@ func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Contai
 // containerHash changes when a running container must be replaced (pkg/kubelet/container/helpers.go HashContainer:
 // name and image).
 func (kl *Kubelet) containerHash(c *corev1.Container) string {
-	return kl.draft.words(c.Name, "\x00", c.Image)
+	return c.Name + "\x00" + c.Image
 }
 
 // sameHash reports whether a run has the hash of a container.

@@ -15,19 +15,17 @@ import (
 // Models generateAPIPodStatus, convertStatusToAPIStatus, getPhase and the conditions (pkg/kubelet/kubelet_pods.go,
 // status/generate.go, v1.36). Leaves out: resources, volume mounts.
 
-// generateStatus makes the status of a pod from its spec, its containers and its probes. It is the draft: it holds
-// until another is made.
+// generateStatus computes the status of a pod from its spec, its containers and its probes.
 func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containerd.PodStatus,
 	terminal bool) *corev1.PodStatus {
 	old := kl.status.get(pod.UID)
 	if old == nil {
 		old = &pod.Status
 	}
-	d := kl.draft
 	if kl.isOver(old) {
-		return d.of(old)
+		return copyStatus(old)
 	}
-	s := d.begin()
+	s := &corev1.PodStatus{}
 	s.QOSClass, s.StartTime = pod.Status.QOSClass, old.StartTime
 	if s.QOSClass == "" {
 		s.QOSClass = qosOf(pod)
@@ -36,9 +34,8 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 		s.ObservedGeneration = pod.Generation
 	}
 	c := statusMaker{kl: kl, w: w, pod: pod, runtime: &status, old: old, terminal: terminal}
-	d.initContainers = c.containers(d.initContainers[:0], pod.Spec.InitContainers, old.InitContainerStatuses, true)
-	d.containers = c.containers(d.containers[:0], pod.Spec.Containers, old.ContainerStatuses, false)
-	s.InitContainerStatuses, s.ContainerStatuses = d.initContainers, d.containers
+	s.InitContainerStatuses = c.containers(pod.Spec.InitContainers, old.InitContainerStatuses, true)
+	s.ContainerStatuses = c.containers(pod.Spec.Containers, old.ContainerStatuses, false)
 	s.EphemeralContainerStatuses = c.ephemeral()
 	s.Phase = c.phase(s)
 	c.keepPhase(s)
@@ -50,9 +47,17 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	}
 	kl.probes.setReadiness(pod, s)
 	c.addresses(s)
-	d.conditions = c.conditions(d.conditions[:0], s)
-	s.Conditions = d.conditions
+	s.Conditions = c.conditions(s)
 	return s
+}
+
+// copyStatus returns a copy of a status whose conditions and container statuses may be modified.
+func copyStatus(status *corev1.PodStatus) *corev1.PodStatus {
+	s := *status
+	s.Conditions = slices.Clone(status.Conditions)
+	s.ContainerStatuses = slices.Clone(status.ContainerStatuses)
+	s.InitContainerStatuses = slices.Clone(status.InitContainerStatuses)
+	return &s
 }
 
 // statusMaker makes one status.
@@ -107,9 +112,9 @@ func (c *statusMaker) addresses(s *corev1.PodStatus) {
 	}
 }
 
-// containers appends the statuses of all containers of one kind, in the order of the spec.
-func (c *statusMaker) containers(list []corev1.ContainerStatus, specs []corev1.Container,
-	old []corev1.ContainerStatus, initial bool) []corev1.ContainerStatus {
+// containers returns the statuses of the init containers or of the regular ones, in the order of the spec.
+func (c *statusMaker) containers(specs []corev1.Container, old []corev1.ContainerStatus,
+	initial bool) (list []corev1.ContainerStatus) {
 	for i := range specs {
 		list = append(list, corev1.ContainerStatus{Name: specs[i].Name, Image: specs[i].Image})
 		c.container(&list[i], &specs[i], statusOf(old, specs[i].Name), initial)
@@ -150,7 +155,7 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 		}
 		s.ContainerID = newest.StatusID
 		s.RestartCount = int32(newest.Attempt)
-		s.ImageID = c.kl.draft.words("sha256:", spec.Image)
+		s.ImageID = "sha256:" + spec.Image
 		s.State = c.state(newest, state)
 		if old != nil && old.ContainerID == s.ContainerID {
 			s.Started = old.Started
@@ -356,8 +361,9 @@ func byKubelet(kind corev1.PodConditionType) bool {
 	return false
 }
 
-// conditions appends the pod's conditions in the order in which the kubelet does.
-func (c *statusMaker) conditions(list []corev1.PodCondition, s *corev1.PodStatus) []corev1.PodCondition {
+// conditions returns the pod's conditions in the order in which the kubelet does.
+func (c *statusMaker) conditions(s *corev1.PodStatus) []corev1.PodCondition {
+	list := make([]corev1.PodCondition, 0, len(c.old.Conditions))
 	for i := range c.pod.Status.Conditions {
 		if other := &c.pod.Status.Conditions[i]; !byKubelet(other.Type) {
 			list = append(list, *other)
@@ -428,7 +434,7 @@ func (c *statusMaker) initialized(s *corev1.PodStatus) (is bool, code, message s
 		return true, "PodCompleted", ""
 	case len(missing) > 0 && !c.wasInitialized(s):
 		return false, "ContainersNotInitialized",
-			c.kl.draft.words("containers with incomplete status: [", strings.Join(missing, " "), "]")
+			"containers with incomplete status: [" + strings.Join(missing, " ") + "]"
 	}
 	return true, "", ""
 }
@@ -477,7 +483,7 @@ func (c *statusMaker) containersReady(s *corev1.PodStatus) (ready bool, code, me
 	}
 	if len(unready) > 0 {
 		return false, "ContainersNotReady",
-			c.kl.draft.words("containers with unready status: [", strings.Join(unready, " "), "]")
+			"containers with unready status: [" + strings.Join(unready, " ") + "]"
 	}
 	return true, "", ""
 }

@@ -175,14 +175,14 @@ func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) 
 			continue
 		}
 		begun := s.State.Running != nil
-		s.Started = m.kl.draft.bool(begun)
+		s.Started = new(begun)
 		s.Ready = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
 	}
 }
 
 func (m *proberManager) setContainer(pod *corev1.Pod, s *corev1.ContainerStatus) {
 	begun := m.containerStarted(pod, s)
-	s.Started = m.kl.draft.bool(begun)
+	s.Started = new(begun)
 	if s.State.Running == nil || !begun && m.kl.options.Release.ReadyAwaitsStartup {
 		return
 	}

@@ -73,7 +73,7 @@ func (m *statusManager) get(uid types.UID) *corev1.PodStatus {
 	return nil
 }
 
-// set records a pod's status, the draft, and has it posted if it differs from the last (SetPodStatus).
+// set records a pod's status, and posts it if it differs from the previous one (SetPodStatus). It takes ownership of status.
 func (m *statusManager) set(pod *corev1.Pod, status *corev1.PodStatus) { m.update(pod, status, false) }
 
 func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finished bool) {
@@ -94,7 +94,7 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 		m.byUID[pod.UID] = s
 	}
 	s.pod = m.newest(pod)
-	s.status = kept(status)
+	s.status = status
 	s.cause = m.kl.kernel.Cause()
 	s.version++
 	s.finished = s.finished || finished
@@ -149,7 +149,7 @@ func (m *statusManager) readyToStart(pod *corev1.Pod) {
 	if s == nil || !m.kl.options.Release.PodReadyToStartContainers {
 		return
 	}
-	status := m.kl.draft.of(s.status)
+	status := copyStatus(s.status)
 	for i := range status.Conditions {
 		if c := &status.Conditions[i]; c.Type == corev1.PodReadyToStartContainers {
 			c.Status = corev1.ConditionTrue
@@ -165,7 +165,7 @@ func (m *statusManager) containerReady(pod *corev1.Pod, id string, ready bool) {
 
 // containerStarted is SetContainerStartup.
 func (m *statusManager) containerStarted(pod *corev1.Pod, id string, started bool) {
-	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Started = m.kl.draft.bool(started) })
+	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Started = new(started) })
 }
 
 func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev1.ContainerStatus)) {
@@ -173,7 +173,7 @@ func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev
 	if s == nil {
 		return
 	}
-	status := m.kl.draft.of(s.status)
+	status := copyStatus(s.status)
 	for _, list := range [][]corev1.ContainerStatus{status.ContainerStatuses, status.InitContainerStatuses} {
 		for i := range list {
 			if list[i].ContainerID == id {
@@ -216,7 +216,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 	if old == nil {
 		old = &pod.Status
 	}
-	status := m.kl.draft.of(old)
+	status := copyStatus(old)
 	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod) // also of one that waits
 	for i := range status.ContainerStatuses {
 		c := &status.ContainerStatuses[i]
@@ -350,13 +350,11 @@ func (m *statusManager) resolved(pod *corev1.Pod) types.UID {
 	return pod.UID
 }
 
-// merged is the status to write over a pod of the API: others' conditions stay, and a phase becomes terminal only
-// when no container can run any more (mergePodStatus). It is a draft: it holds until another is made.
+// merged returns the status to write over the pod's current one (mergePodStatus). Conditions of other owners are kept,
+// and the phase becomes terminal only when no container can run anymore.
 func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodStatus {
-	d := m.kl.draft
-	merged := &d.merged
-	*merged = *s.status
-	list := d.mergedConditions[:0]
+	merged := new(*s.status)
+	list := make([]corev1.PodCondition, 0, len(s.status.Conditions))
 	for i := range current.Status.Conditions {
 		if c := &current.Status.Conditions[i]; !byKubelet(c.Type) {
 			list = append(list, *c)
@@ -372,7 +370,7 @@ func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodSta
 	if ends && !runs { // what the kubelet itself has ended says so once it has
 		list = m.disrupted(list, s.status, &current.Status)
 	}
-	merged.Conditions, d.mergedConditions = list, list
+	merged.Conditions = list
 	merged.ResourceClaimStatuses = current.Status.ResourceClaimStatuses
 	merged.NominatedNodeName = current.Status.NominatedNodeName
 	if runs {

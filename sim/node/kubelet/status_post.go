@@ -1,13 +1,10 @@
 package kubelet
 
 import (
-	"slices"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
-	"ksim/sim/controlplane"
 )
 
 // posting is the status manager's thread: it writes one status after the other, each with a read, a write and, where a
@@ -22,27 +19,14 @@ type posting struct {
 
 	// What was asked for last, and the answer.
 	asked    api.Verb
-	update   *statusUpdate // or the read before it; nil: none is under way
 	answer   *api.Response
 	err      error
 	answered func(*api.Response, error)
 }
 
-// statusUpdate is an update of a pod's status, or the read before it, in one piece of memory, which serves again once
-// it is answered.
-type statusUpdate struct {
-	pod     corev1.Pod
-	request api.Request
-}
-
 func (w *posting) init(m *statusManager) {
 	w.m, w.running = m, true // until start
 	w.answered = func(answer *api.Response, err error) {
-		// A read that was sent again may still be at its first server.
-		if w.update != nil && err == nil && !controlplane.HasResent(w.m.kl.client) {
-			w.m.kl.draft.updates.Give(w.update)
-		}
-		w.update = nil
 		w.answer, w.err = answer, err
 		w.Run()
 	}
@@ -153,9 +137,7 @@ func (w *posting) ended(done bool) {
 // get reads the pod.
 func (w *posting) get() {
 	pod := w.status.pod
-	w.update = w.m.kl.draft.updates.Take()
-	w.update.request = api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name}
-	w.send(&w.update.request)
+	w.send(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 }
 
 // afterGet merges the status into the pod as it was read, and writes it if that changes anything.
@@ -182,18 +164,10 @@ func (w *posting) afterGet(answer *api.Response, err error) {
 		w.posted(current)
 		return
 	}
-	w.update = w.m.kl.draft.updates.Take()
-	pod := &w.update.pod
-	*pod = *current
+	pod := new(*current)
 	pod.Status = *merged
-	if slices.Equal(merged.Conditions, s.status.Conditions) { // as mostly: nobody else has any
-		pod.Status.Conditions = s.status.Conditions
-	} else {
-		pod.Status.Conditions = exact(merged.Conditions)
-	}
-	w.update.request = api.Request{Verb: api.Update, Resource: api.Pods, Subresource: "status", Namespace: pod.Namespace,
-		Name: pod.Name, Object: pod}
-	w.send(&w.update.request)
+	w.send(&api.Request{Verb: api.Update, Resource: api.Pods, Subresource: "status", Namespace: pod.Namespace,
+		Name: pod.Name, Object: pod})
 }
 
 // afterWrite reads again when somebody else wrote in between.

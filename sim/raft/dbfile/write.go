@@ -108,7 +108,7 @@ func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []reco
 			key = append(key, tombstone)
 		} else {
 			value = value.number(fieldCreateRevision, kv.CreateRevision).number(fieldModRevision, kv.ModRevision).
-				number(fieldVersion, kv.Version).bytes(fieldValue, convert(kv.Value())).number(fieldLease, kv.Lease)
+				number(fieldVersion, kv.Version).bytes(fieldValue, convert(kv.Value)).number(fieldLease, kv.Lease)
 		}
 		records = append(records, record{key: key, value: value})
 	})

@@ -203,7 +203,7 @@ func elementSize(kv *KeyValue) int64 {
 		return size + 1
 	}
 	size += number(kv.CreateRevision) + number(kv.ModRevision) + number(kv.Version)
-	if value := int64(kv.size) + int64(kv.unstored); value > 0 {
+	if value := int64(len(kv.Value)) + int64(kv.unstored); value > 0 {
 		size += field(value)
 	}
 	if kv.Lease != 0 {
@@ -241,7 +241,7 @@ func (s *Store) Defragment() { s.size.file = s.history.written() }
 // written returns a new file with all versions, in which the leaves are full.
 func (h *history) written() file {
 	var all []*KeyValue
-	h.see(span{}, 0).each(func(kv *KeyValue) bool {
+	h.rangeAt(span{}, 0).each(func(kv *KeyValue) bool {
 		all = append(all, kv)
 		return true
 	})

@@ -1,9 +1,7 @@
 package mvcc
 
 import (
-	"bytes"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,7 +59,7 @@ func tale(s *Store) (text []string) {
 }
 
 func tell(kv *KeyValue) string {
-	return fmt.Sprintf("%s=%s %d %d %d %d", kv.Key, kv.Value(), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+	return fmt.Sprintf("%s=%s %d %d %d %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
 // shelf is what the different ways of looking at the newest versions say.
@@ -104,11 +102,10 @@ func (r *replica) check(t require.TestingT) {
 // something else, are each as a store that shares nothing.
 func TestSharedHistoriesDoNotMix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		size := rapid.SampledFrom([]int{1, 2, 3, 5}).Draw(t, "chunk size")
-		shared := newVersions(size, 1, 8)
+		shared := NewVersions()
 		members := make([]*replica, 3)
 		for i := range members {
-			members[i] = &replica{store: NewSharing(shared), twin: NewSharing(newVersions(1<<10, packAfter, coldBatch))}
+			members[i] = &replica{store: NewSharing(shared), twin: New()}
 		}
 		type saved struct {
 			store, twin *Snapshot
@@ -160,60 +157,5 @@ func TestSharedHistoriesDoNotMix(t *testing.T) {
 				r.check(t)
 			},
 		})
-	})
-}
-
-// What is packed comes back as it was, and takes a fraction of the memory.
-func TestPackedChunksAreSmallAndComeBackWhole(t *testing.T) {
-	s := NewSharing(newVersions(100, 1, 1<<14))
-	filler := bytes.Repeat([]byte("0123456789abcdef"), 30)
-	for i := range 400 {
-		value := fmt.Appendf(nil, "node-%d renewed at %d %s and then %d", i%7, i*7919, filler, i)
-		txn := s.Write()
-		txn.Put(fmt.Appendf(nil, "/registry/leases/node-%d", i%7), value, int64(i%3))
-		txn.End()
-	}
-	require.NotNil(t, s.history.chunks[0].rows)
-	require.Nil(t, s.history.chunks[0].changes)
-	require.Less(t, len(s.history.chunks[0].packed), 100*60)
-	n := 0
-	s.history.each(0, func(c *change) {
-		require.Equal(t, fmt.Sprintf("node-%d renewed at %d %s and then %d", n%7, n*7919, filler, n), string(c.kv.Value()))
-		require.EqualValues(t, n+2, c.kv.ModRevision)
-		require.EqualValues(t, n%3, c.kv.Lease)
-		if n >= 7 {
-			require.EqualValues(t, n+2-7, c.prev.ModRevision)
-		}
-		n++
-	})
-	require.Equal(t, 400, n)
-}
-
-func TestSearchFromTheEndFindsWhatSortDoes(t *testing.T) {
-	for n := range 20 {
-		for want := range n + 1 {
-			require.Equal(t, want, searchBack(n, func(i int) bool {
-				require.Less(t, i, n)
-				return i >= want
-			}))
-		}
-	}
-}
-
-// Whatever is squeezed, after something else in the same memory, comes back.
-func TestWhatIsSqueezedComesBack(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		part := rapid.SampledFrom([]string{"a", "0123456789", "spec of a pod", "spec of a pot",
-			"aaaaaaaaaaaaaaaaaaaa", "\x00", "xyz"})
-		text := rapid.Map(rapid.SliceOfN(part, 0, 60), func(parts []string) string { return strings.Join(parts, "") })
-		p := &packer{}
-		p.begin()
-		for range 3 {
-			raw := text.Draw(t, "text")
-			from := len(p.raw)
-			p.raw = append(p.raw, raw...)
-			p.squeeze(from)
-			require.Equal(t, raw, string(stretch(nil, p.out)))
-		}
 	})
 }

@@ -25,7 +25,7 @@ func (s *Store) LeaseKeys(l *Lease) (keys []string) {
 		}
 		return keys
 	}
-	s.history.see(span{l.low, l.high + "\x00"}, 0).each(func(kv *KeyValue) bool {
+	s.history.rangeAt(span{l.low, l.high + "\x00"}, 0).each(func(kv *KeyValue) bool {
 		if kv.Lease == l.ID {
 			keys = append(keys, kv.Name())
 		}

@@ -25,12 +25,8 @@ func (s *Store) Lacks(other *Store) int64 {
 
 // changedAt returns the first version of a revision; nil if that is compacted, or was reached without a change.
 func (s *Store) changedAt(revision int64) *KeyValue {
-	i, j := s.history.since(revision)
-	if i == len(s.history.chunks) {
-		return nil
-	}
-	if part := s.history.part(i); j < len(part) && part[j].revision() == revision {
-		return part[j].kv
+	if changes := s.history.changesFrom(revision); len(changes) > 0 && changes[0].revision() == revision {
+		return changes[0].kv
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 
 // Snapshot is a store at one moment. It never changes, and costs next to nothing to take.
 type Snapshot struct {
-	history   *history // with a tree of its own
+	history   *history
 	revision  int64
 	compacted int64
 	size      sizes
@@ -17,7 +17,7 @@ type Snapshot struct {
 // Snapshot returns the store as it is now.
 func (s *Store) Snapshot() *Snapshot {
 	s.Commit()
-	snap := &Snapshot{s.history.copied(), s.revision, s.compacted, s.size.clone(), nil}
+	snap := &Snapshot{s.history.clone(), s.revision, s.compacted, s.size.clone(), nil}
 	for _, l := range s.Leases() {
 		snap.leases = append(snap.leases, Lease{ID: l.ID, TTL: l.TTL})
 	}
@@ -31,11 +31,11 @@ func (p *Snapshot) Size() int64 { return p.size.file.end * filePage }
 func (p *Snapshot) Revision() int64 { return p.revision }
 
 // Len returns how many keys the snapshot holds.
-func (p *Snapshot) Len() int { return p.history.own.Len() }
+func (p *Snapshot) Len() int { return p.history.latest.Len() }
 
 // Versions returns how many versions of keys the snapshot holds: what etcdutl counts as keys.
 func (p *Snapshot) Versions() int {
-	n := p.history.own.Len()
+	n := p.history.latest.Len()
 	p.history.each(0, func(c *change) {
 		if c.prev != nil {
 			n++
@@ -83,8 +83,7 @@ func (s *Store) Restore(p *Snapshot) {
 }
 
 func (s *Store) load(p *Snapshot) {
-	s.history.leave()
-	s.history = p.history.copied()
+	s.history = p.history.clone()
 	s.revision, s.compacted, s.size = p.revision, p.compacted, p.size.clone()
 	s.looked = nil
 	s.leases.byID = map[int64]*Lease{}
@@ -105,11 +104,11 @@ func (s *Store) load(p *Snapshot) {
 // asked: etcdutl snapshot restore --bump-revision --mark-compacted.
 func (p *Snapshot) Bumped(by int64, markCompacted bool) *Snapshot {
 	bumped := *p
-	bumped.history = p.history.copied()
+	bumped.history = p.history.clone()
 	bumped.revision += by
 	if markCompacted {
 		bumped.compacted = bumped.revision
-		bumped.history.chunks, bumped.history.skip, bumped.history.end = []*chunk{{}}, 0, 0
+		bumped.history.changes = nil
 	}
 	return &bumped
 }
@@ -120,7 +119,7 @@ func (p *Snapshot) SizeInUse() int64 { return p.size.file.inUse() * filePage }
 // Defragmented returns the snapshot in a file without unused parts.
 func (p *Snapshot) Defragmented() *Snapshot {
 	smaller := *p
-	smaller.history = p.history.copied()
+	smaller.history = p.history.clone()
 	smaller.size.file = smaller.history.written()
 	return &smaller
 }

@@ -36,7 +36,7 @@ func New() *Store { return NewSharing(NewVersions()) }
 
 // NewSharing is New for one of several members that share their versions.
 func NewSharing(versions *Versions) *Store {
-	s := &Store{revision: 1, history: versions.begin(), size: sizes{file: newFile()}}
+	s := &Store{revision: 1, history: newHistory(versions), size: sizes{file: newFile()}}
 	s.leases.byID = map[int64]*Lease{}
 	s.hub.store = s
 	s.hub.exact = map[string]*group{}
@@ -51,14 +51,11 @@ func (s *Store) CompactRevision() int64 { return s.compacted }
 
 // Len returns how many keys there are.
 func (s *Store) Len() int {
-	return s.history.see(span{}, 0).count()
+	return s.history.latest.Len()
 }
 
 // Get returns the newest version of a key, nil if there is none.
 func (s *Store) Get(key []byte) *KeyValue {
-	if next := s.history.ahead(); next != nil && same(next.kv.Key, key) {
-		return next.prev
-	}
 	if s.looked == nil || s.looked.Name() != view(key) {
 		s.looked = s.history.get(view(key))
 	}
@@ -67,7 +64,7 @@ func (s *Store) Get(key []byte) *KeyValue {
 
 // Each calls fn for the newest version of each key with the prefix, in order, until fn returns false.
 func (s *Store) Each(prefix string, fn func(*KeyValue) bool) {
-	s.history.see(span{prefix, prefixEnd(prefix)}, 0).each(fn)
+	s.history.rangeAt(span{prefix, prefixEnd(prefix)}, 0).each(fn)
 }
 
 // RangeOptions say how much of a range is wanted.
@@ -106,7 +103,7 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 	if len(end) == 0 {
 		within.end = within.start + "\x00"
 	}
-	all := s.history.see(within, o.Revision)
+	all := s.history.rangeAt(within, o.Revision)
 	count = int64(all.count())
 	if o.CountOnly || count == 0 {
 		return nil, count, nil
@@ -153,7 +150,7 @@ func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	hash = crc32.Checksum([]byte("key"), table) // the bucket's name comes first (storage/mvcc/hash.go)
 	for _, kv := range kvs {
 		hash = crc32.Update(hash, table, kv.Key)
-		hash = crc32.Update(hash, table, kv.Value())
+		hash = crc32.Update(hash, table, kv.Value)
 		for _, n := range [...]int64{kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease} {
 			hash = bits.RotateLeft32(hash, 7) ^ uint32(n) ^ uint32(n>>32)
 		}
@@ -186,11 +183,3 @@ func prefixEnd(prefix string) string {
 
 // view returns the bytes as a string without copying them: bytes in the store never change.
 func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-// firstOf and bytesFrom take a value apart, and put it together again: versions, which are very many, do without its
-// capacity.
-func firstOf(b []byte) *byte                { return unsafe.SliceData(b) }
-func bytesFrom(first *byte, n int32) []byte { return unsafe.Slice(first, n) }
-
-// pointer is to a value's first byte or to a page: versions, which are very many, have one for both.
-type pointer = unsafe.Pointer

@@ -49,9 +49,7 @@ func (t *Txn) Put(key, value []byte, lease int64) (prev *KeyValue) {
 // PutPart is Put for a value of which so many bytes are only counted: the database grows as if they were there.
 func (t *Txn) PutPart(key, value []byte, unstored, lease int64) (prev *KeyValue) {
 	s := t.store
-	next := KeyValue{Key: key, ModRevision: s.revision + 1, Lease: lease}
-	next.setValue(value)
-	next.unstored = int32(unstored)
+	next := KeyValue{Key: key, Value: value, ModRevision: s.revision + 1, Lease: lease, unstored: unstored}
 	prev = s.Get(key)
 	if prev != nil {
 		next.Key = prev.Key // so that versions, and the tree, share one

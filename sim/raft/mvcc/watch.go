@@ -123,8 +123,8 @@ func (s *Store) Sync() {
 	}
 }
 
-// missed returns what a watcher that begins in the past has not been told. Most that are opened again have missed
-// nothing, and the history, which is packed, is then not read.
+// missed returns the past events that a watcher has not received. Most reopened watches have missed nothing, and then
+// the history is not read.
 func (s *Store) missed(w *Watcher) (events []Event) {
 	if w.next > w.group.newest {
 		return nil

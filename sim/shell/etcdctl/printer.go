@@ -126,7 +126,7 @@ func jsonOf(kv *raft.KeyValue) *keyValue {
 	if kv == nil {
 		return nil
 	}
-	return &keyValue{kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value(), kv.Lease}
+	return &keyValue{kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value, kv.Lease}
 }
 
 func allJSON(kvs []*raft.KeyValue) []*keyValue {
@@ -138,9 +138,9 @@ func allJSON(kvs []*raft.KeyValue) []*keyValue {
 }
 
 func (c *ctl) printKV(kv *raft.KeyValue, valueOnly bool) {
-	key, value := string(kv.Key), string(kv.Value())
+	key, value := string(kv.Key), string(kv.Value)
 	if c.global.hex {
-		key, value = escaped(kv.Key), escaped(kv.Value())
+		key, value = escaped(kv.Key), escaped(kv.Value)
 	}
 	if !valueOnly {
 		c.Printf("%s\n", key)
@@ -163,5 +163,5 @@ func (c *ctl) kvFields(prefix string, kv *raft.KeyValue) {
 	}
 	c.Printf("\"%[1]sKey\" : %[2]q\n\"%[1]sCreateRevision\" : %[3]d\n\"%[1]sModRevision\" : %[4]d\n"+
 		"\"%[1]sVersion\" : %[5]d\n\"%[1]sValue\" : %[6]q\n\"%[1]sLease\" : %[7]s\n",
-		prefix, kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value(), lease)
+		prefix, kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value, lease)
 }

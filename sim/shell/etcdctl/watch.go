@@ -127,7 +127,7 @@ func (c *ctl) runFor(command []string, r *raft.WatchResponse, e *raft.Event) err
 	env.Set("ETCD_WATCH_REVISION", fmt.Sprint(r.Header.Revision))
 	env.Set("ETCD_WATCH_EVENT_TYPE", fmt.Sprintf("%q", eventName(e)))
 	env.Set("ETCD_WATCH_KEY", fmt.Sprintf("%q", e.Kv.Key))
-	env.Set("ETCD_WATCH_VALUE", fmt.Sprintf("%q", e.Kv.Value()))
+	env.Set("ETCD_WATCH_VALUE", fmt.Sprintf("%q", e.Kv.Value))
 	if status := c.Exec(c.proc, env, command, c.Streams); status != 0 {
 		c.Failf(0, "command %q error (exit status %d)", command, status)
 		return &exit{exitError, nil}

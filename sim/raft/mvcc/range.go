@@ -1,0 +1,100 @@
+package mvcc
+
+import (
+	"slices"
+	"sort"
+)
+
+// rangeView is a key range as it was at some revision: the latest versions, with all later changes undone.
+type rangeView struct {
+	span
+	latest *tree
+	undone map[string]pastKey // the keys in the range that have changed since the revision
+}
+
+// pastKey is the earlier state of a key that has changed since.
+type pastKey struct {
+	kv        *KeyValue // nil if the key did not exist
+	existsNow bool
+}
+
+// rangeAt returns a view of a key range at a revision. Revision 0 means the latest.
+func (h *history) rangeAt(keys span, revision int64) rangeView {
+	v := rangeView{span: keys, latest: h.latest}
+	if revision > 0 {
+		v.undone = map[string]pastKey{}
+		h.each(revision+1, v.undo)
+	}
+	return v
+}
+
+// undo removes a later change from the view. It must be called for all later changes, oldest first.
+func (v rangeView) undo(c *change) {
+	key := c.kv.Name()
+	if !v.contains(key) {
+		return
+	}
+	past, seen := v.undone[key]
+	if !seen {
+		past.kv = c.prev
+	}
+	past.existsNow = !c.deletes()
+	v.undone[key] = past
+}
+
+// count returns the number of keys in the view, without visiting those that have not changed.
+func (v rangeView) count() int {
+	n := v.latest.Len()
+	if v.end != "" {
+		n = v.rank(v.end)
+	}
+	n = max(n-v.rank(v.start), 0)
+	for _, past := range v.undone { // any order: only a sum is computed
+		switch {
+		case past.kv != nil && !past.existsNow:
+			n++
+		case past.kv == nil && past.existsNow:
+			n--
+		}
+	}
+	return n
+}
+
+// rank returns how many existing keys sort before key.
+func (v rangeView) rank(key string) int {
+	return sort.Search(v.latest.Len(), func(i int) bool {
+		k, _, _ := v.latest.GetAt(i)
+		return k >= key
+	})
+}
+
+// each calls fn for each key of the view in order, until fn returns false.
+func (v rangeView) each(fn func(*KeyValue) bool) {
+	var deleted []string              // keys of the view that no longer exist
+	for key, past := range v.undone { // any order: the keys are sorted below
+		if past.kv != nil && !past.existsNow {
+			deleted = append(deleted, key)
+		}
+	}
+	slices.Sort(deleted)
+	more := true
+	visitDeletedBefore := func(key string) {
+		for ; more && len(deleted) > 0 && (key == "" || deleted[0] < key); deleted = deleted[1:] {
+			more = fn(v.undone[deleted[0]].kv)
+		}
+	}
+	v.latest.Ascend(v.start, func(key string, kv *KeyValue) bool {
+		if v.end != "" && key >= v.end {
+			return false
+		}
+		visitDeletedBefore(key)
+		if past, changed := v.undone[key]; changed {
+			kv = past.kv
+		}
+		if more && kv != nil {
+			more = fn(kv)
+		}
+		return more
+	})
+	visitDeletedBefore("")
+}
