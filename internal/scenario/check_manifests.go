@@ -142,7 +142,7 @@ func (m *manifestChecker) atNode(n *source.Node, format string, args ...any) {
 
 func (m *manifestChecker) checkDocument() {
 	inner := &source.Problems{}
-	m.root = source.ParseLong([]byte(m.document), inner)
+	m.root = source.ParseManifest([]byte(m.document), inner)
 	for _, p := range inner.List() {
 		m.at(p.Line, p.Column, "%s", p.Message)
 	}

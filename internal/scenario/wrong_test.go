@@ -63,7 +63,7 @@ func TestWhatHasNoEffectIsToldOnceWithItsPlaces(t *testing.T) {
 
 func TestFileBeyondTheLimitIsRefused(t *testing.T) {
 	_, err := Parse(Source{Name: "big.yaml", Data: make([]byte, 10<<20)})
-	require.EqualError(t, err, "big.yaml:1:1: the file has 10485760 bytes; a scenario has at most 1048576")
+	require.EqualError(t, err, "big.yaml:1:1: the document has 10485760 bytes; at most 1048576 are allowed")
 }
 
 func TestParametersArePutInEverywhereAndCanBeSet(t *testing.T) {

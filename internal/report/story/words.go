@@ -1,7 +1,6 @@
 package story
 
 import (
-	"bytes"
 	"cmp"
 	_ "embed"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"go.yaml.in/yaml/v3"
+	"github.com/goccy/go-yaml"
 
 	"ksim/internal/report/layout"
 	"ksim/sim"
@@ -222,9 +221,7 @@ type phrase struct{ Tone, Rank, Said, Past, Next string }
 
 var phrasebook = sync.OnceValue(func() map[string]phrase {
 	book := map[string]phrase{}
-	decoder := yaml.NewDecoder(bytes.NewReader(phrases))
-	decoder.KnownFields(true)
-	if err := decoder.Decode(&book); err != nil {
+	if err := yaml.UnmarshalWithOptions(phrases, &book, yaml.Strict()); err != nil {
 		panic("phrases.yaml: " + err.Error())
 	}
 	return book

@@ -13,14 +13,24 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// Limits of a file; chosen: a hundred times what a long scenario needs, and little enough to be read in no time.
+// Limits on input files. Heuristics: a hundred times what a long scenario needs, and still quick to parse.
 const (
 	MaxBytes  = 1 << 20
-	MaxBeside = 1 << 28 // of a file that a scenario names: the objects of a cluster with 10,000 pods are 60 MiB
-	maxTokens = 40_000  // the parser's time grows with their square in one map
-	MaxValues = 100_000 // aliases count with what they stand for
+	MaxBeside = 1 << 28 // size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
+	MaxValues = 100_000 // values in a scenario, with aliases expanded
 	MaxLevels = 100
 )
+
+// maxMapKeys limits the keys of one map, because the parser takes time that is quadratic in their number.
+const maxMapKeys = 10_000
+
+// dialect holds the rules that differ between scenario files and Kubernetes manifests.
+type dialect struct {
+	maxBytes  int
+	maxTokens int
+	maxValues int
+	kubectl   bool // accept merge keys (<<) and tags, as kubectl does
+}
 
 // Unmarked returns text without the byte order mark and the carriage returns that some editors write.
 func Unmarked(data []byte) string {
@@ -28,9 +38,19 @@ func Unmarked(data []byte) string {
 }
 
 // Parse reads one YAML document. It returns nil when there is none or when it is not YAML; problems then say why.
-func Parse(data []byte, problems *Problems) (root *Node) {
-	if len(data) > MaxBytes {
-		problems.Add(1, 1, "the file has %d bytes; a scenario has at most %d", len(data), MaxBytes)
+func Parse(data []byte, problems *Problems) *Node {
+	return parseDocument(data, dialect{maxBytes: MaxBytes, maxTokens: 40_000, maxValues: MaxValues}, problems)
+}
+
+// ParseManifest is like Parse, but for one Kubernetes manifest. A manifest may be much longer than a scenario, as some
+// CustomResourceDefinitions are, and may use merge keys and tags.
+func ParseManifest(data []byte, problems *Problems) *Node {
+	return parseDocument(data, dialect{maxBytes: 32 << 20, maxTokens: 4_000_000, maxValues: 2_000_000, kubectl: true}, problems)
+}
+
+func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
+	if len(data) > rules.maxBytes {
+		problems.Add(1, 1, "the document has %d bytes; at most %d are allowed", len(data), rules.maxBytes)
 		return nil
 	}
 	if !utf8.Valid(data) {
@@ -50,7 +70,7 @@ func Parse(data []byte, problems *Problems) (root *Node) {
 		problems.Add(line, column, "nested more than %d levels deep", MaxLevels)
 		return nil
 	}
-	return parse(text, lines, problems)
+	return parse(text, lines, rules, problems)
 }
 
 // explain words what people stumble over in terms of what they wrote.
@@ -77,7 +97,7 @@ func explain(message string) string {
 // quoted is said of what YAML takes for a tag: mostly it is the "not" of a condition.
 const quoted = "a condition with ! must be in quotes"
 
-func parse(text string, lines []string, problems *Problems) (root *Node) {
+func parse(text string, lines []string, rules dialect, problems *Problems) (root *Node) {
 	// goccy/go-yaml has panicked on malformed input before; for a user it is still a mistake of the file.
 	defer func() {
 		if v := recover(); v != nil {
@@ -86,9 +106,13 @@ func parse(text string, lines []string, problems *Problems) (root *Node) {
 		}
 	}()
 	tokens := lexer.Tokenize(text)
-	if len(tokens) > maxTokens {
-		problems.Add(tokens[maxTokens].Position.Line, tokens[maxTokens].Position.Column,
-			"more than %d words and marks; a scenario has fewer", maxTokens)
+	if len(tokens) > rules.maxTokens {
+		at := tokens[rules.maxTokens].Position
+		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", rules.maxTokens)
+		return nil
+	}
+	if at := oversizedMap(tokens); at != nil {
+		problems.Add(at.Line, at.Column, "a map has more than %d keys", maxMapKeys)
 		return nil
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
@@ -117,12 +141,44 @@ func parse(text string, lines []string, problems *Problems) (root *Node) {
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
-	b := &builder{problems: problems, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
+	b := &builder{problems: problems, rules: rules, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
 	if len(bodies) > 1 {
 		start := bodies[1].Body.GetToken().Position
 		problems.Add(start.Line, start.Column, "a second document; a file holds one scenario")
 	}
 	return b.build(bodies[0].Body, 0)
+}
+
+// oversizedMap returns the position of the first key that exceeds maxMapKeys in a block-style map, or nil. The keys of
+// such a map start in the same column.
+func oversizedMap(tokens token.Tokens) *token.Position {
+	type openMap struct{ column, keys int }
+	var open []openMap // the enclosing maps, outermost first
+	for i := 1; i < len(tokens); i++ {
+		var at *token.Position
+		switch tokens[i].Type {
+		case token.MappingValueType:
+			at = tokens[i-1].Position
+		case token.SequenceEntryType:
+			at = tokens[i].Position
+		default:
+			continue
+		}
+		for len(open) > 0 && open[len(open)-1].column > at.Column {
+			open = open[:len(open)-1]
+		}
+		if tokens[i].Type == token.SequenceEntryType {
+			continue
+		}
+		if len(open) == 0 || open[len(open)-1].column < at.Column {
+			open = append(open, openMap{column: at.Column})
+		}
+		open[len(open)-1].keys++
+		if open[len(open)-1].keys > maxMapKeys {
+			return at
+		}
+	}
+	return nil
 }
 
 // builder makes Nodes of goccy's tree.
@@ -131,6 +187,8 @@ type builder struct {
 	anchors  map[string]ast.Node
 	open     []string // aliases being resolved
 	count    int
+	aliased  int // how many of the counted values come from aliases
+	rules    dialect
 	full     bool
 	document *document
 }
@@ -141,25 +199,31 @@ func (b *builder) build(from ast.Node, depth int) *Node {
 		return n
 	}
 	place(n, from.GetToken())
-	if b.count++; b.count > MaxValues || depth > MaxLevels {
+	b.count++
+	if len(b.open) > 0 {
+		b.aliased++
+	}
+	if b.count > b.rules.maxValues || b.aliased > MaxValues || depth > MaxLevels {
+		limit := b.rules.maxValues
+		if b.aliased > MaxValues {
+			limit = MaxValues
+		}
 		if !b.full {
 			b.full = true
-			b.problems.At(n, "more than %d values, or more than %d levels deep, once aliases are resolved", MaxValues, MaxLevels)
+			b.problems.At(n, "more than %d values, or more than %d levels deep, once aliases are resolved", limit, MaxLevels)
 		}
 		return n
 	}
 	switch from := from.(type) {
 	case *ast.MappingNode:
 		n.Kind = Map
-		for _, value := range from.Values {
-			b.pair(n, value, depth)
-		}
+		b.pairs(n, from.Values, depth)
 		if len(n.Pairs) > 0 && !from.IsFlowStyle {
 			n.Line, n.Column = n.Pairs[0].Key.Line, n.Pairs[0].Key.Column
 		}
 	case *ast.MappingValueNode:
 		n.Kind = Map
-		b.pair(n, from, depth)
+		b.pairs(n, []*ast.MappingValueNode{from}, depth)
 	case *ast.SequenceNode:
 		n.Kind = List
 		for _, value := range from.Values {
@@ -172,7 +236,9 @@ func (b *builder) build(from ast.Node, depth int) *Node {
 	case *ast.AliasNode:
 		return b.alias(n, from, depth)
 	case *ast.TagNode:
-		b.problems.At(n, "the tag %s: tags are not part of the format; "+quoted, from.Start.Value)
+		if !b.rules.kubectl {
+			b.problems.At(n, "the tag %s: tags are not part of the format; "+quoted, from.Start.Value)
+		}
 		return b.build(from.Value, depth+1)
 	case *ast.NullNode:
 	case *ast.LiteralNode:
@@ -208,29 +274,47 @@ func (b *builder) alias(n *Node, from *ast.AliasNode, depth int) *Node {
 	return n
 }
 
-func (b *builder) pair(n *Node, value *ast.MappingValueNode, depth int) {
-	if b.full {
-		return
+// pairs adds the entries of a map to n. Entries that come from merge keys are added last, unless n has them already.
+func (b *builder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
+	seen := map[string]bool{}
+	var merged []*Node
+	for _, entry := range entries {
+		if b.full {
+			return
+		}
+		if b.rules.kubectl && entry.Key.IsMergeKey() {
+			value := b.build(entry.Value, depth+1) // a map, or a list of maps
+			merged = append(append(merged, value), value.Items...)
+			continue
+		}
+		var keyNode ast.Node = entry.Key
+		if explicit, ok := keyNode.(*ast.MappingKeyNode); ok {
+			keyNode = explicit.Value
+		}
+		key := b.build(keyNode, depth+1)
+		if key.Kind != Scalar {
+			b.problems.At(key, "%s as a key; keys are words", key.Describe())
+			continue
+		}
+		if seen[key.Text] {
+			b.problems.At(key, "the key %q appears twice", clip(key.Text))
+			continue
+		}
+		seen[key.Text] = true
+		item := b.build(entry.Value, depth+1)
+		if item.Line == 0 || item.Kind == Null {
+			item.Line, item.Column = key.Line, key.Column
+		}
+		n.Pairs = append(n.Pairs, Pair{key, item})
 	}
-	var key *Node
-	if inner, ok := value.Key.(*ast.MappingKeyNode); ok {
-		key = b.build(inner.Value, depth+1)
-	} else {
-		key = b.build(value.Key, depth+1)
+	for _, other := range merged {
+		for _, pair := range other.Pairs {
+			if !seen[pair.Key.Text] {
+				seen[pair.Key.Text] = true
+				n.Pairs = append(n.Pairs, pair)
+			}
+		}
 	}
-	if key.Kind != Scalar {
-		b.problems.At(key, "%s as a key; keys are words", key.Describe())
-		return
-	}
-	if n.Get(key.Text) != nil {
-		b.problems.At(key, "the key %q appears twice", clip(key.Text))
-		return
-	}
-	item := b.build(value.Value, depth+1)
-	if item.Line == 0 || item.Kind == Null {
-		item.Line, item.Column = key.Line, key.Column
-	}
-	n.Pairs = append(n.Pairs, Pair{key, item})
 }
 
 func place(n *Node, t *token.Token) {

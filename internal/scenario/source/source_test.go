@@ -86,21 +86,28 @@ func TestConditionsWithoutQuotesAreToldToHaveThem(t *testing.T) {
 // Kubernetes objects may be longer than a scenario, and merge maps; they cannot explode either.
 func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 	problems := &Problems{File: "f"}
-	root := ParseLong([]byte("base: &base {a: 1, b: 2}\nmore:\n  <<: *base\n  b: '3'\n"), problems)
+	root := ParseManifest([]byte("base: &base {a: 1, b: 2}\nmore:\n  <<: *base\n  b: '3'\n"), problems)
 	require.NoError(t, problems.Err())
 	require.Equal(t, "1", root.Get("more").Get("a").Text)
 	require.Equal(t, "3", root.Get("more").Get("b").Text)
+	ParseManifest([]byte(strings.Repeat("- a: 1\n  b: {c: 2}\n", 2*maxMapKeys)), problems)
+	require.NoError(t, problems.Err(), "the keys of different maps do not add up")
+	manyKeys := "data:\n"
+	for i := range maxMapKeys + 1 {
+		manyKeys += fmt.Sprintf("  k%d:\n  - a: 1\n", i)
+	}
 	bomb := "a: &a0 [x]\n"
 	for i := range 9 {
 		bomb += fmt.Sprintf("b%d: &a%d [%s]\n", i, i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 10))
 	}
 	for text, want := range map[string]string{ // any order: independent
-		bomb:                                  "100000 of aliases",
-		"a: &a {b: *a}":                       "100 levels",
+		bomb:                                  "more than 100000 values",
+		"a: &a {b: *a}":                       "contains itself",
+		manyKeys:                              "more than 10000 keys",
 		strings.Repeat("a", 2<<20) + ": b: c": "not YAML",
 	} {
 		problems := &Problems{File: "f"}
-		ParseLong([]byte(text), problems)
+		ParseManifest([]byte(text), problems)
 		require.ErrorContains(t, problems.Err(), want)
 	}
 }
