@@ -138,7 +138,7 @@ func TestTheTeachersPage(t *testing.T) {
 	require.NoError(t, os.WriteFile(class, []byte("id,name\nann,Ann <b>\nbob,Bob\ncyd,Cyd\n"), 0o644))
 	const long = "fault start worker-1 worker-2\nls\nls -l\nls -a\nls /\nls /etc\nls /var\nls /root\nls /tmp"
 	out := grade(t, switchedOn, map[string]string{"ann.sh": long, "bob.sh": long}, "-o", "html", "--class", class)
-	for _, want := range []string{"<b>2 of 3</b> passed", "<b>1</b> handed in nothing", "the same lines as bob",
+	for _, want := range []string{"<b>2 of 3</b> passed", "<b>1</b> did not submit", "the same lines as bob",
 		"Ann &lt;b&gt;", "fault start worker-1 worker-2"} {
 		assert.Contains(t, out, want)
 	}

@@ -180,7 +180,7 @@ func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn + "timeLimit: 5m\n")})
 	require.NoError(t, err)
 	ann := train(t, s, "")
-	assert.Contains(t, ann.press(":", "9:00", "enter"), "The time is up")
+	assert.Contains(t, ann.press(":", "9:00", "enter"), "Time is up")
 	file, err := os.ReadFile("small-session.yaml")
 	require.NoError(t, err)
 	typed, err := drill.Read("small-session.yaml", file)

@@ -74,7 +74,7 @@ var nextClaims = slices.Concat([]claim{
 	{oneForm + `: the certificate of the API server has expired: .*$`, func(m *instant, words []string) string {
 		return m.turns(func(s *state) bool { return s.has(words[0], "expired certificate") })
 	}},
-	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails for good)$`,
+	{`a volume is detached from the node that has failed$|Job [\w-]+ (?:is created|completes|fails permanently)$`,
 		func(*instant, []string) string { return "" }}, // the witness knows no volumes and no Jobs
 	{oneForm + `: The node was low on resource: .*$`, func(m *instant, words []string) string {
 		return m.turns(func(s *state) bool {
@@ -117,12 +117,12 @@ var nextClaims = slices.Concat([]claim{
 	{`(?:is|are) elected leaders? of etcd`, func(s *state, name string, _ []string) bool {
 		return s.etcd.Leader == name
 	}},
-	{`stops? leading etcd`, func(s *state, name string, _ []string) bool { return s.etcd.Leader != name }},
+	{`steps? down as etcd leader`, func(s *state, name string, _ []string) bool { return s.etcd.Leader != name }},
 	{`(?:has|have) no etcd leader`, func(s *state, _ string, _ []string) bool { return s.etcd.Leader == "" }},
-	{`(?:has|have) no room left: etcd takes no writes`, func(s *state, name string, _ []string) bool {
+	{`(?:is|are) out of space: etcd rejects writes`, func(s *state, name string, _ []string) bool {
 		return s.member(name).Alarm != ""
 	}},
-	{`takes? writes again`, func(s *state, name string, _ []string) bool { return s.member(name).Alarm == "" }},
+	{`accepts? writes again`, func(s *state, name string, _ []string) bool { return s.member(name).Alarm == "" }},
 	{`drops? the shared address`, func(s *state, name string, _ []string) bool {
 		return len(s.machines[name].Addresses) == 0
 	}},
@@ -153,16 +153,16 @@ var nextClaims = slices.Concat([]claim{
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *state, name string, _ []string) bool {
 		return !s.member(name).Up // another may have its name
 	}},
-	{`gives? up as kube-vip`, func(s *state, name string, _ []string) bool { // the address stays a little longer
+	{`steps? down as kube-vip`, func(s *state, name string, _ []string) bool { // the address stays a little longer
 		return len(s.machines[name].Addresses) == 0 || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
 	}},
-	{`gives? up as (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
+	{`steps? down as (controller manager|scheduler)`, func(s *state, name string, words []string) bool {
 		component := componentOf(words[0]) // it works until it has ended
 		return !slices.Contains(s.leaders[component], name) || s.troubled(name) || !s.works() || !s.api[name] || s.slow()
 	}},
-	{`ends?, and systemd (?:starts? (?:it|them) again|gives (?:it|them) up)`,
+	{`exits?, and systemd (?:restarts?|stops restarting) (?:it|them)`,
 		func(s *state, name string, _ []string) bool { return !s.running(strings.TrimPrefix(name, "the ")) }},
-	{`ends?`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
+	{`exits?`, func(s *state, name string, _ []string) bool { return !s.running(name) }},
 	{`gets? (?:its volume|their volumes)|makes? room for a pod of higher priority`,
 		func(s *state, name string, _ []string) bool { return len(s.named(name)) > 0 }},
 	{`(?:is|are) not evicted: .*`, func(s *state, name string, _ []string) bool {
@@ -180,7 +180,7 @@ var nextClaims = slices.Concat([]claim{
 		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.serves(p) } // the webhook has its name
 		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
 	}},
-	{`takes? a snapshot from the etcd leader`, func(s *state, name string, _ []string) bool { return s.member(name).Up }},
+	{`receives? a snapshot from the etcd leader`, func(s *state, name string, _ []string) bool { return s.member(name).Up }},
 	{`(?:is|are) ignored by members of another etcd cluster`, func(s *state, name string, _ []string) bool {
 		return slices.Contains(s.machines[name].Processes, "etcd") // the witness knows the ID of only one cluster
 	}},

@@ -44,7 +44,7 @@ ZoneStateChanged: {}
 # Pods, their workloads and volumes.
 Scheduled: {rank: applications, said: assigned to $related}
 FailedScheduling: {tone: loss, said: $name}
-ContainerDied: {tone: loss, rank: applications, next: ends, said: container $name exited with status $count$how}
+ContainerDied: {tone: loss, rank: applications, next: exits, said: container $name exited with status $count$how}
 Started: {tone: repair, rank: applications, next: starts again}
 Failed: {tone: loss, rank: applications, next: fails to start}
 InspectFailed: {tone: loss, rank: applications, next: fails to start}
@@ -68,18 +68,18 @@ WebhookFails:
   tone: loss
   rank: applications
   next: "{blocks|block} requests: {its webhook does|their webhooks do} not answer"
-  said: "the webhook $name does not answer, so API servers refuse the requests that it has to check"
+  said: "the webhook $name does not answer, so API servers reject the requests that it must admit"
 WebhookSkipped: {tone: loss, said: "the webhook $name does not answer; its failurePolicy lets requests pass unchecked"}
 WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
 Evicted: {tone: loss, rank: applications, next: "is evicted by {its kubelet|their kubelets}"}
-BackoffLimitExceeded: {tone: loss, rank: applications, next: fails for good}
+BackoffLimitExceeded: {tone: loss, rank: applications, next: fails permanently}
 DetachWaits: {said: "stays attached to $related, which is not healthy and so cannot unmount it"}
 ForceDetach:
   rank: applications
   next: is detached from the node that has failed
   said: "detached from $related, which has not unmounted it"
 Completed: {rank: applications, next: completes}
-DeadlineExceeded: {rank: applications, next: "is ended: it takes too long"}
+DeadlineExceeded: {rank: applications, next: "is terminated: deadline exceeded"}
 ScalingReplicaSet: {}
 SuccessfulRescale: {rank: applications, next: changes the number of replicas}
 SuccessfulCreate: {rank: applications, next: is created}
@@ -93,9 +93,9 @@ PodRemoved/Stopped:
     {it|them}"
 PodRemoved/Late: {past: is finally removed}
 PodRemoved/Forced:
-  past: "is deleted by force, and may still be running: the kubelet has not confirmed the end"
+  past: "is force-deleted, and may still be running: the kubelet has not confirmed termination"
 PodRemoved/Erased:
-  past: "is deleted by force: $related has no power, so its kubelet cannot confirm that {it|they} ended"
+  past: "is force-deleted: $related has no power, so its kubelet cannot confirm that {it|they} ended"
 PodRemoved/Withdrawn: {past: "stops: its manifest is gone"} # a static pod
 
 # The leaders of the control plane.
@@ -106,7 +106,7 @@ LeaderElection/Acquired:
   said: &leader the $component on $related $past
 LeaderElection/Released:
   next: takes over as $lock
-  past: "takes over: the one before has ended and released its lock"
+  past: "takes over: the previous leader exited and released its lock"
   said: *leader
 LeaderElection/Expired:
   next: takes over as $lock
@@ -118,15 +118,15 @@ LeaderElection/Own: # after a restart
   said: *leader
 LeaderElection/Again: {next: continues as $lock, past: continues, said: *leader}
 LeaderElection/NotRenewed: # it works until it has ended
-  next: gives up as $lock
+  next: steps down as $lock
   past: "stops: the lock could not be renewed for $wait"
   said: *leader
 LeaderElection/Overtaken:
   next: is no longer the active $lock
   past: "stops: $name has taken over"
   said: *leader
-StartLimitHit: {tone: loss, rank: rest, next: "ends, and systemd gives {it|them} up"}
-ServiceExited: {tone: loss, rank: rest, next: "ends, and systemd starts {it|them} again"}
+StartLimitHit: {tone: loss, rank: rest, next: "exits, and systemd stops restarting {it|them}"}
+ServiceExited: {tone: loss, rank: rest, next: "exits, and systemd restarts {it|them}"}
 Upgrading: {}
 VersionSkew: {}
 
@@ -136,7 +136,7 @@ BecameLeader:
   rank: cluster
   past: "is elected {leader|leaders}"
   next: "is elected {leader|leaders} of etcd"
-SteppedDown: {tone: loss, rank: cluster, next: stops leading etcd}
+SteppedDown: {tone: loss, rank: cluster, next: steps down as etcd leader}
 QuorumLost: # no next: a member says so some time after its leader is gone
   tone: loss
   rank: cluster
@@ -151,9 +151,9 @@ ClusterIDMismatch:
   rank: cluster
   past: "is ignored by members of another cluster: cluster ID mismatch"
   next: is ignored by members of another etcd cluster
-SnapshotApplied: {rank: rest, next: takes a snapshot from the etcd leader}
-AlarmRaised: {tone: loss, rank: cluster, next: "has no room left: etcd takes no writes"}
-AlarmDisarmed: {tone: repair, rank: cluster, next: takes writes again}
+SnapshotApplied: {rank: rest, next: receives a snapshot from the etcd leader}
+AlarmRaised: {tone: loss, rank: cluster, next: "is out of space: etcd rejects writes"}
+AlarmDisarmed: {tone: repair, rank: cluster, next: accepts writes again}
 
 # Writes to the API, which only ksim why tells.
 Created: {said: $written created}
