@@ -4,15 +4,15 @@ title: A drained worker reboots
 level: beginner
 claims: [C08, C11]
 lesson: |
-  A drain marks the node as unschedulable. The mark is a field of the Node object (`spec.unschedulable`), not
-  something on the machine, so a reboot does not remove it. The worker comes back as `Ready,SchedulingDisabled` and
-  gets no pods. This is useful: you can look at the machine before anything depends on it.
+  A drain marks the node as unschedulable. This is a field of the Node object (`spec.unschedulable`), not a setting on
+  the machine, so a reboot does not clear it. The worker comes back as `Ready,SchedulingDisabled` and gets no pods. This
+  is useful: you can inspect the machine before anything depends on it.
 
-  `kubectl uncordon` removes the mark. Nothing moves back: the pods that the drain moved to other workers stay there.
+  `kubectl uncordon` clears the field. Nothing moves back: the pods that the drain moved to other workers stay there.
   Only new pods may land on the worker, such as those of the next rollout.
 
-  If you forget to uncordon the worker, you notice it only at the next failure, when there is less room than you
-  thought. So end every maintenance with `kubectl get nodes`.
+  If you forget to uncordon the worker, you will only find out at the next failure, when there is less spare capacity
+  than you expected. So always finish maintenance with `kubectl get nodes`.
 duration: 7m
 try: [workers=1]
 
@@ -55,7 +55,7 @@ steps:
   - name: no pod has come back
     at: 5m30s
     run: kubectl get pods -o wide
-  - name: two more pods are wanted
+  - name: web is scaled up by two pods
     after: 30s
     run: kubectl scale deployment web --replicas=5
 
@@ -63,7 +63,7 @@ expect:
   - name: after the reboot worker-1 is unschedulable
     at: 4m
     that: nodes["worker-1"].ready == "True" && nodes["worker-1"].spec.unschedulable
-  - name: after the uncordon nothing comes back
+  - name: no pods move back after the uncordon
     at: 5m50s
     that: '!has(nodes["worker-1"].spec.unschedulable) && podsOf("web").on("worker-1").size() == 0'
   - name: new pods land on worker-1 again
@@ -81,12 +81,12 @@ questions:
       - '!has(nodes["worker-1"].spec.unschedulable)'
       - ~
       - has(nodes["worker-1"].spec.unschedulable)
-    because: The mark is a field of the Node object in the API, and the reboot does not change it.
+    because: Unschedulable is a field of the Node object in the API, and the reboot does not change it.
   - before: worker-1 is uncordoned
     ask: worker-1 is uncordoned now. Do the pods that ran there before the drain come back?
     choices: ["yes, at once", "yes, one after another", "no"]
     answer: 3
-    shown: after the uncordon nothing comes back
+    shown: no pods move back after the uncordon
     at: 1m
     holds:
       - podsOf("web").on("worker-1").size() > 0

@@ -1,19 +1,19 @@
 ksim: 1
 name: antiaffinity-deadlock
-title: Three pods that must not share a node get a new version
+title: A rollout of three pods that must not share a node
 level: intermediate
 lesson: |
   Three replicas must not share a node (`podAntiAffinity`, required), and there are three workers. All is well until a
   new version is rolled out.
 
-  By default a rollout may create one extra pod (`maxSurge: 25%` of three, rounded up to 1), and no pod may be missing
-  (`maxUnavailable: 25%` of three, rounded down to 0). So the new pod comes first. It finds no free node, and no old pod
-  may be removed before the new one is ready. Each waits for the other. Users notice nothing: the old version keeps
-  running.
+  By default a rollout may create one extra pod (`maxSurge: 25%` of three, rounded up to 1), and no pod may be
+  unavailable (`maxUnavailable: 25%` of three, rounded down to 0). So the new pod comes first. It cannot be scheduled on
+  any node, and no old pod may be removed before the new one is ready. Each waits for the other. Users notice nothing:
+  the old version keeps running.
 
   `maxSurge: 0` with `maxUnavailable: 1` reverses the order: first an old pod is removed, then the new one takes its
-  node. It also helps to have one more worker than replicas, or to use `preferred` anti-affinity, which is a preference
-  and not a condition.
+  node. It also helps to have one more worker than replicas, or to use `preferred` anti-affinity, which is not a hard
+  requirement.
 duration: 6m
 try: [workers=4]
 
@@ -50,7 +50,7 @@ steps:
   - name: the new version is rolled out
     at: 1m
     run: kubectl set image deployment/shop shop=shop:2
-  - name: after two minutes the rollout counts as failed
+  - name: after two minutes the rollout is marked as failed
     after: 1s
     run: kubectl rollout status deployment/shop
     exit: 1
@@ -68,7 +68,7 @@ expect:
   - name: the new pod is Pending, and no old one is removed
     always: podsOf("shop").pending().size() == 1 && podsOf("shop").ready().size() == 3
     between: [1m1s, 4m]
-  - name: with that the rollout takes a few seconds
+  - name: the rollout then finishes in a few seconds
     eventually: podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 3
     between: [4m, 4m20s]
 
@@ -89,5 +89,5 @@ questions:
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 3
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:1").size() == 3 && podsOf("shop").pending().size() == 1
     because: |
-      With three replicas, the default is to start one new pod first, and to remove no old one before it is ready. But
-      every node is taken.
+      With three replicas, the default is to start one new pod first, and to keep all the old ones until it is ready.
+      But every node already has one.

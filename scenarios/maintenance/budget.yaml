@@ -1,18 +1,18 @@
 ksim: 1
 name: budget
-title: A worker is drained, and a disruption budget protects its pods
+title: A worker is drained, and a PodDisruptionBudget protects its pods
 level: intermediate
 claims: [C07]
 lesson: |
   A drain evicts all pods of a node at the same time. If two of four replicas run there, half of the application is
-  missing until the new ones are ready.
+  unavailable until the new ones are ready.
 
-  A PodDisruptionBudget prevents that. `maxUnavailable: 1` says that at most one pod may be missing. The first eviction
-  is allowed. The second is refused until the replacement of the first is ready, which takes 15 s here. `kubectl drain`
-  tries again every 5 s, so you only have to wait.
+  A PodDisruptionBudget (PDB) prevents that. `maxUnavailable: 1` says that at most one pod may be unavailable. The first
+  eviction is allowed. The second is refused until the first pod's replacement is ready, which takes 15 s here.
+  `kubectl drain` retries every 5 s, so you just have to wait.
 
-  A budget only counts ready pods, so the pods need a readiness probe that tells the truth. It
-  only delays drains and other evictions through the API. It cannot prevent a power loss, and rollouts ignore it.
+  A PDB only counts ready pods, so the pods need an accurate readiness probe. It only delays drains and other evictions
+  through the API. It cannot prevent a power loss, and rollouts ignore it.
 duration: 4m
 try: [workers=4]
 
@@ -54,7 +54,7 @@ manifests:
         matchLabels: {app: web}
 
 steps:
-  - name: two pods are on worker-1, and one may be missing
+  - name: two pods are on worker-1, and the PDB allows one disruption
     at: 50s
     run: |
       kubectl get pods -o wide
@@ -67,7 +67,7 @@ expect:
   - name: first one pod is evicted
     at: 1m10s
     that: podsOf("web").on("worker-1").ready().size() == 1 && podsOf("web").on("worker-2").size() == 3
-  - name: the second follows when the first is replaced
+  - name: the second is evicted once the first is replaced
     eventually: podsOf("web").on("worker-1").size() == 0
     between: [1m15s, 1m24s]
   - name: three pods are ready all the time
@@ -80,14 +80,14 @@ expect:
 questions:
   - before: worker-1 is drained
     ask: |
-      Two of web's four pods run on worker-1, and its budget says maxUnavailable: 1. What does the drain do?
+      Two of web's four pods run on worker-1, and its PDB sets maxUnavailable: 1. What does the drain do?
     choices:
       - it evicts both pods at once
-      - it evicts one, and the other one when the replacement of the first is ready
-      - it evicts one and ends with an error
-      - it refuses to begin
+      - it evicts one, and the other one when the first pod's replacement is ready
+      - it evicts one and fails with an error
+      - it refuses to start
     answer: 2
-    shown: the second follows when the first is replaced
+    shown: the second is evicted once the first is replaced
     at: 10s
     holds:
       - podsOf("web").on("worker-1").size() == 0
@@ -95,4 +95,4 @@ questions:
       - podsOf("web").on("worker-1").size() == 1 && !("kubectl" in machines["admin"].processes)
       - podsOf("web").on("worker-1").size() == 2
     because: |
-      The API server refuses the second eviction while a pod is missing, and kubectl drain tries again every 5 s.
+      The API server refuses the second eviction while a pod is unavailable, and kubectl drain retries every 5 s.

@@ -4,13 +4,13 @@ title: "A worker is cordoned: what happens to its pods?"
 level: beginner
 claims: [C09]
 lesson: |
-  `kubectl cordon` does one thing: it marks a node as unschedulable. The scheduler then gives it no new pods. The pods
-  that are already there keep running, and keep serving users.
+  `kubectl cordon` does one thing: it marks a node as unschedulable. The scheduler then places no new pods on it. The
+  pods that are already there keep running, and keep serving users.
 
-  `kubectl get nodes` shows such a node as `Ready,SchedulingDisabled`. The mark stays until `kubectl uncordon`.
-  DaemonSet pods are still created there, since they belong on every node.
+  `kubectl get nodes` shows such a node as `Ready,SchedulingDisabled`. It stays that way until you run
+  `kubectl uncordon`. DaemonSet pods are still created there, since they belong on every node.
 
-  Cordon a node that behaves strangely, so that you can examine it while nothing new depends on it. To empty it before a
+  Cordon a node that behaves strangely, so that you can investigate while no new pods land on it. To empty it before a
   repair, use `kubectl drain`, which cordons the node first and then evicts its pods.
 duration: 8m
 try: [workers=1]
@@ -44,7 +44,7 @@ steps:
   - name: its pod keeps running
     at: 2m
     run: kubectl get nodes,pods -o wide
-  - name: three more pods are wanted
+  - name: web is scaled up by three pods
     at: 3m
     run: kubectl scale deployment web --replicas=6
   - name: none of them is on worker-1
@@ -70,4 +70,4 @@ questions:
       - podsOf("web").on("worker-1").size() == 1
       - podsOf("web").on("worker-1").size() == 0
       - podsOf("web").on("worker-1").size() == 0
-    because: Cordon only keeps new pods away. To empty a node, use kubectl drain.
+    because: Cordoning only keeps new pods away. To empty a node, use kubectl drain.

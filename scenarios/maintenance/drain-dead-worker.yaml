@@ -1,18 +1,18 @@
 ksim: 1
 name: drain-dead-worker
-title: The administrator drains a worker that is dead
+title: The administrator drains a dead worker
 level: intermediate
 claims: [C07]
 lesson: |
-  By itself, the cluster replaces the pods of a dead worker after almost six minutes. You can be faster: `kubectl drain`
-  marks the pods for deletion at once, and their controllers create new ones elsewhere.
+  On its own, the cluster replaces the pods of a dead worker after almost six minutes. You can speed this up:
+  `kubectl drain` marks the pods for deletion at once, and their controllers create new ones elsewhere.
 
-  The command itself does not end. It waits for the old pod to disappear, and only the kubelet on the dead worker could
-  confirm that. So give it a `--timeout`, and do not worry about the error at the end: check with
+  The command itself never finishes. It waits for the old pod to disappear, and only the kubelet on the dead worker
+  could confirm that. So give it a `--timeout`, and do not worry about the error at the end: check with
   `kubectl get pods -o wide`.
 
   Do this only when you know that the machine is really off. If only its network has failed, the old pod keeps running
-  beside the new one. A web server can cope with that. For a database it would be dangerous, so a StatefulSet creates
+  alongside the new one. A web server can cope with that. For a database it would be dangerous, so a StatefulSet creates
   the new pod only when the old one is gone.
 duration: 6m
 
@@ -47,7 +47,7 @@ steps:
     run: kubectl drain worker-1 --ignore-daemonsets --timeout=60s
     exit: 1
     output: context deadline exceeded
-  - name: the old pod is still listed, the new one runs
+  - name: the old pod is still listed, and the new one is running
     at: 4m
     run: kubectl get pods -o wide
 
@@ -65,9 +65,9 @@ questions:
       worker-1 has been dead for a minute and a half. Now you run kubectl drain on it, with a timeout of 60 s. What
       happens?
     choices:
-      - nothing, as the worker does not answer
-      - its pod is replaced at once, and the drain ends without an error
-      - its pod is replaced at once, and the drain ends with an error
+      - nothing, because the worker does not respond
+      - its pod is replaced at once, and the drain succeeds
+      - its pod is replaced at once, and the drain fails with an error
     answer: 3
     shown: the old pod stays Terminating
     at: 30s

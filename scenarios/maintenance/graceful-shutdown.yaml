@@ -3,18 +3,18 @@ name: graceful-shutdown
 title: Two workers reboot without a drain, and one of them shuts down gracefully
 level: intermediate
 lesson: |
-  A reboot of 40 s is too short to be noticed: a node is NotReady only after 50 s of silence. Until the pod runs again,
-  the Service keeps sending it a third of the requests, and they fail.
+  A 40 s reboot is too short for the cluster to notice: a node becomes NotReady only after 50 s without a heartbeat.
+  Until the pod runs again, the Service keeps sending it a third of the requests, and they fail.
 
-  A kubelet with `shutdownGracePeriod` in its configuration delays the shutdown. It reports the node as NotReady, ends
-  the pods in order, and reports that they have ended. The Service stops using them, and the ReplicaSet replaces them at
-  once.
+  A kubelet with `shutdownGracePeriod` in its configuration delays the shutdown. It reports the node as NotReady,
+  terminates the pods in order, and reports that they have stopped. The Service stops using them, and the ReplicaSet
+  replaces them at once.
 
-  The setting has existed since v1.21. It is 0 by default, which means off. It goes into `/var/lib/kubelet/config.yaml`.
+  The setting has existed since v1.21. It is 0 by default, which means off. It goes in `/var/lib/kubelet/config.yaml`.
 
-  This is a safety net for unplanned reboots. For planned ones use `kubectl drain`. A drain respects disruption budgets,
-  and it removes each pod from the Service before the pod ends. A graceful shutdown does neither, so a request or two
-  may still be lost.
+  This is a safety net for unplanned reboots. For planned ones use `kubectl drain`. A drain respects
+  PodDisruptionBudgets, and it removes each pod from the Service before the pod stops. A graceful shutdown does neither,
+  so a request or two may still be lost.
 duration: 6m
 try: [node-monitor-grace-period=20s]
 
@@ -53,7 +53,7 @@ traffic:
   - {name: users, service: web, every: 50ms, timeout: 3s, from: cp-1}
 
 steps:
-  - name: worker-2 is told to shut down gracefully
+  - name: graceful shutdown is enabled on worker-2
     at: 30s
     on: worker-2
     run: |
@@ -70,12 +70,12 @@ steps:
     at: 3m
     run: ssh worker-2 reboot
     exit: any
-  - name: the pod of worker-2 was replaced, the one of worker-1 restarted
+  - name: worker-2's pod was replaced, and worker-1's was restarted
     at: 5m
     run: kubectl get pods -o wide
 
 expect:
-  - name: worker-1 counts as Ready all the time
+  - name: worker-1 stays Ready throughout
     always: nodes["worker-1"].ready == "True"
     steady: true
   - name: requests fail until its pod runs again
@@ -121,5 +121,5 @@ questions:
       - podsOf("web").filter(p, p.spec.nodeName != "worker-2").ready().size() == 2
       - podsOf("web").filter(p, p.spec.nodeName != "worker-2").ready().size() == 2
     because: |
-      The kubelet ends the pod and reports that before the machine goes down. The ReplicaSet does not count a pod that
-      has ended.
+      The kubelet terminates the pod and reports that before the machine goes down. The ReplicaSet does not count
+      terminated pods.

@@ -1,18 +1,18 @@
 ksim: 1
 name: noexecute-taint
-title: A worker gets a taint with the effect NoExecute
+title: A worker gets a NoExecute taint
 level: intermediate
 claims: [C07]
 lesson: |
-  `kubectl taint` with the effect NoExecute looks like a quick way to empty a worker: every pod that does not tolerate
+  `kubectl taint` with the NoExecute effect looks like a quick way to empty a worker: every pod that does not tolerate
   the taint is deleted. But it is not a drain. A drain asks the API server to evict each pod, and a PodDisruptionBudget
-  can refuse. Here the pods are simply deleted, all at the same time.
+  (PDB) can block the eviction. Here the pods are simply deleted, all at the same time.
 
-  The budget of `web` allows one missing pod. But two of four are deleted at once, and half of the application is
-  missing for 15 s, until the new pods are ready. The same happens when a node is lost: then, too, a taint drives the
-  pods away.
+  The PDB for `web` allows one unavailable pod. But two of four are deleted at once, and half of the application is
+  unavailable for 15 s, until the new pods are ready. The same happens when a node is lost: its pods are also removed by
+  a taint.
 
-  To empty a worker use `kubectl drain` (see the scenario `budget`). Use taints to reserve nodes for certain pods, and
+  To empty a worker, use `kubectl drain` (see the scenario `budget`). Use taints to reserve nodes for certain pods, and
   set them before other pods run there.
 duration: 4m
 try: [workers=1]
@@ -55,13 +55,13 @@ manifests:
         matchLabels: {app: web}
 
 steps:
-  - name: one pod of web may be missing
+  - name: the PDB allows one disruption
     at: 50s
     run: kubectl get pdb
   - name: worker-1 gets a taint
     at: 1m
     run: kubectl taint nodes worker-1 repair=now:NoExecute
-  - name: two pods are missing
+  - name: two pods are unavailable
     after: 5s
     run: kubectl get pods -o wide
 
@@ -79,12 +79,12 @@ expect:
 questions:
   - before: worker-1 gets a taint
     ask: |
-      Two of web's four pods run on worker-1, and its budget says maxUnavailable: 1. worker-1 gets a taint with the
-      effect NoExecute. What happens?
+      Two of web's four pods run on worker-1, and its PDB sets maxUnavailable: 1. worker-1 gets a NoExecute taint. What
+      happens?
     choices:
-      - its pods are deleted one after another, as the budget demands
+      - its pods are deleted one after another, as the PDB requires
       - both pods are deleted at once
-      - its pods keep running, and only new ones stay away
+      - its pods keep running, and only new pods are kept off the node
     answer: 2
     shown: both pods on worker-1 are deleted
     at: 5s
@@ -93,5 +93,5 @@ questions:
       - podsOf("web").on("worker-1").size() == 0
       - podsOf("web").on("worker-1").size() == 2
     because: |
-      Budgets count only when a pod is evicted through the API, as kubectl drain does. The taint eviction controller
+      PDBs apply only when a pod is evicted through the API, as kubectl drain does. The taint eviction controller
       deletes pods directly.

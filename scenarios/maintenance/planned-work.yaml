@@ -6,24 +6,25 @@ lesson: |
   Operating systems get patches every month, and Kubernetes has a new release every four months. So planned work takes machines
   out of service far more often than failures do.
 
-  Each node is drained first: its pods are deleted, and new ones start on other nodes. Then the node is rebooted or upgraded, and
-  `kubectl uncordon` lets it take pods again. Only then is it the next one's turn. Load balancers and etcd servers run no pods, so
-  there is nothing to drain.
+  Each node is drained first: its pods are deleted, and new ones start on other nodes. Then the node is rebooted or
+  upgraded, and `kubectl uncordon` lets it accept pods again. Only then does work start on the next node. Load balancers
+  and etcd servers run no pods, so there is nothing to drain.
 
-  `--set work=upgrade` upgrades Kubernetes as kubeadm's documentation says. Each node gets the package repository of the new
-  release. Then `kubeadm upgrade apply` runs on the first control plane node, and `kubeadm upgrade node` on the others and on the
-  workers.
+  `--set work=upgrade` upgrades Kubernetes as described in the kubeadm documentation. Each node is switched to the new
+  release's package repository. Then `kubeadm upgrade apply` runs on the first control plane node, and
+  `kubeadm upgrade node` on the others and on the workers.
 
-  In real life: a single load balancer is the reason why users notice the reboots. `--set topology=stacked-3-two-balancers`
-  shows the difference, and so does `--set topology=stacked-3-kube-vip`. `--set machines='etcd-1 etcd-2 cp-1'` chooses the
-  machines and their order; by default, these are all nodes and then the load balancers.
+  In real life: users notice the reboots because there is only one load balancer.
+  `--set topology=stacked-3-two-balancers` shows the difference, and so does `--set topology=stacked-3-kube-vip`.
+  `--set machines='etcd-1 etcd-2 cp-1'` chooses the machines and their order; by default, all nodes come first, then the
+  load balancers.
 
 params:
   topology: stacked-3
-  machines: $nodes $(balancers)   # or their names, in the order of the work
+  machines: $nodes $(balancers)   # or their names, in the order to work on them
   work: reboot               # or upgrade
   takes: 90s                 # how long a reboot takes
-  release: 1.37.0            # to upgrade to
+  release: 1.37.0            # the version to upgrade to
 try: [topology=stacked-3-two-balancers]
 
 cluster: {topology: "${topology}"}
@@ -92,8 +93,8 @@ steps:
       done
 
 expect:
-  - name: a node takes no pods while it is drained
+  - name: a drained node is unschedulable
     eventually: nodes.exists(n, has(nodes[n].spec.unschedulable))
-  - name: in the end every node takes pods, and all is well
+  - name: in the end every node is schedulable, and all is well
     finally: 'nodes.all(n, nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable)) && traffic.all(p, traffic[p].up)'
     steady: true

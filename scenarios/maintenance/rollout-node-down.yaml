@@ -3,15 +3,15 @@ name: rollout-node-down
 title: A new version is rolled out while a worker is down
 level: intermediate
 lesson: |
-  With `maxUnavailable: 1`, one pod may be missing during a rollout. The pod on the dead worker is already missing. The
+  With `maxUnavailable: 1`, one pod may be unavailable during a rollout. The pod on the dead worker already is. The
   rollout deletes that pod first, as it is not ready anyway, and creates a new one. But three pods that must not share a
-  node need three workers, and there are two. The new pod stays Pending, and no other old pod may be removed.
+  node need three workers, and there are only two. The new pod stays Pending, and no other old pod may be removed.
 
   So one dead worker blocks the whole rollout, perhaps just when the new version is urgent. Two pods of the old version
-  still serve the users.
+  still serve users.
 
   A rollout considers only which pods are ready, not why the others are not. Check `kubectl get nodes` before you look
-  for a fault in the new version. Give such an application one more worker than it has replicas, or use `preferred`
+  for a bug in the new version. Give such an application one more worker than it has replicas, or use `preferred`
   anti-affinity.
 duration: 8m
 try: [workers=4]
@@ -54,12 +54,12 @@ steps:
   - name: a new version is rolled out
     at: 2m30s
     run: kubectl set image deployment/shop shop=shop:2
-  - name: after two minutes the rollout counts as failed
+  - name: after two minutes the rollout is marked as failed
     after: 1s
     run: kubectl rollout status deployment/shop
     exit: 1
     output: exceeded its progress deadline
-  - name: the new pod is Pending, two old ones run
+  - name: the new pod is Pending, and two old ones are running
     after: 1s
     run: kubectl get pods -o wide
   - name: worker-3 is switched on again
@@ -67,10 +67,10 @@ steps:
     run: fault start worker-3
 
 expect:
-  - name: the new pod finds no worker
+  - name: the new pod cannot be scheduled
     always: podsOf("shop").pending().size() == 1 && podsOf("shop").ready().size() == 2
     between: [2m31s, 5m]
-  - name: the rollout ends when worker-3 is back
+  - name: the rollout finishes when worker-3 is back
     eventually: podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 3
     between: [5m20s, 6m]
 
@@ -78,15 +78,15 @@ questions:
   - before: a new version is rolled out
     ask: |
       Three pods must not share a node. One of the three workers is down when a new version is rolled out, with
-      maxUnavailable: 1. How many pods of the new version run two minutes later?
+      maxUnavailable: 1. How many pods of the new version are running two minutes later?
     choices: [three, two, none]
     answer: 3
-    shown: the new pod finds no worker
+    shown: the new pod cannot be scheduled
     at: 2m
     holds:
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 3
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 2
       - podsOf("shop").ready().filter(p, p.spec.containers[0].image == "shop:2").size() == 0
     because: |
-      One pod may be missing, and the one on the dead worker already is. So the old ones on the other workers stay, and
-      leave no room for new ones.
+      One pod may be unavailable, and the one on the dead worker already is. So the old ones on the other workers stay,
+      and leave no room for new ones.

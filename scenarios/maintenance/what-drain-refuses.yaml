@@ -4,15 +4,15 @@ title: A drain is refused, and kubectl asks for flags
 level: beginner
 claims: [C10]
 lesson: |
-  `kubectl drain` refuses to delete what would not come back, and names the flag that allows it. It cordons the node
-  anyway.
+  `kubectl drain` refuses to delete anything that would not come back, and tells you which flag overrides this. It
+  cordons the node anyway.
 
-  - `--ignore-daemonsets`: pods of a DaemonSet stay. Evicting them is useless, as the DaemonSet would create them again
-    at once. Most clusters have such pods, so you almost always need this flag.
-  - `--delete-emptydir-data`: an `emptyDir` volume is lost with its pod. The new pod begins with an empty one.
+  - `--ignore-daemonsets`: DaemonSet pods stay. Evicting them is pointless, because the DaemonSet would recreate them
+    immediately. Most clusters have such pods, so you almost always need this flag.
+  - `--delete-emptydir-data`: an `emptyDir` volume is lost with its pod. The new pod starts with an empty one.
   - `--force`: a bare pod has no controller. It is deleted and nothing replaces it.
 
-  Do not get used to typing all three. Read the list first, and ask the owners of these pods and of their data. A bare
+  Do not type all three out of habit. Read the list first, and check with whoever owns these pods and their data. A bare
   pod that matters should become a Deployment.
 duration: 4m
 try: [workers=1]
@@ -74,7 +74,7 @@ steps:
     run: kubectl drain worker-1
     exit: 1
     output: cannot delete DaemonSet-managed Pods
-  - name: with two flags the bare pod is left
+  - name: with two flags, the bare pod still blocks the drain
     at: 1m30s
     run: kubectl drain worker-1 --ignore-daemonsets --delete-emptydir-data
     exit: 1
@@ -93,7 +93,7 @@ expect:
   - name: with --force the bare pod is deleted for good
     eventually: '!pods.exists(p, p.metadata.name == "lonely")'
     between: [2m, 2m10s]
-  - name: the pod of cache is replaced on worker-2
+  - name: the cache pod is replaced on worker-2
     eventually: podsOf("cache").on("worker-2").ready().size() == 2
     between: [2m, 2m10s]
   - name: the DaemonSet's pod stays on worker-1
@@ -101,10 +101,10 @@ expect:
     steady: true
 
 questions:
-  - before: with two flags the bare pod is left
+  - before: with two flags, the bare pod still blocks the drain
     ask: |
-      You run the drain again, with --ignore-daemonsets and --delete-emptydir-data. On worker-1 there are three pods:
-      one of a DaemonSet, one with an emptyDir volume, and a bare pod. Which pods are evicted now?
+      You run the drain again, with --ignore-daemonsets and --delete-emptydir-data. worker-1 has three pods: a DaemonSet
+      pod, one with an emptyDir volume, and a bare pod. Which pods are evicted now?
     choices: [the one with the emptyDir, all but the bare one, none]
     answer: 3
     shown: a refused drain evicts nothing
@@ -124,4 +124,4 @@ questions:
       - pods.on("worker-2").exists(p, p.metadata.name == "lonely")
       - pods.on("worker-1").exists(p, p.metadata.name == "lonely")
       - '!pods.exists(p, p.metadata.name == "lonely")'
-    because: A bare pod has no controller that would create another one.
+    because: A bare pod has no controller to replace it.

@@ -1,11 +1,11 @@
 ksim: 1
 name: wrong-image
-title: A new version has been rolled out for ten minutes, and its first pod has not started
+title: Ten minutes into a rollout, the first new pod has not started
 level: beginner
 lesson: |
   A rolling update starts a new pod before it stops an old one. When the new image does not exist, the new pod stays in
-  ImagePullBackOff, and the update waits. The old pods keep serving users, so nobody complains. An update that does not
-  end is easily forgotten, until more pods are needed: some of them get the image that does not exist.
+  ImagePullBackOff, and the update waits. The old pods keep serving users, so nobody complains. A stuck update is easy
+  to forget until more pods are needed: some of them get the image that does not exist.
 
   `kubectl get pods` shows the pod, and `kubectl describe pod` shows the image that could not be pulled.
   `kubectl rollout undo` returns to the previous version; `kubectl set image` corrects the name. Deleting the pod
@@ -40,7 +40,7 @@ traffic: [{name: users, service: shop, every: 500ms, timeout: 2s, from: cp-1}]
 
 steps:
   - {name: a colleague rolls out a new version, at: 1m, run: "kubectl set image deployment shop shop=nginx:${tag}"}
-  - {name: ten minutes later it has still not started, at: 11m10s, run: kubectl get pods}
+  - {name: ten minutes later it still has not started, at: 11m10s, run: kubectl get pods}
 
 expect:
   - name: the new pod does not start
@@ -65,26 +65,26 @@ questions:
     because: With three replicas a rolling update starts one new pod first, and stops an old one only when the new one is ready.
 
 task: |
-  An update of the shop began ten minutes ago, but its users still get the old version. End the rollout: either finish
-  it, with version 1.29, or go back to the old version. Users must not notice.
+  An update of the shop began ten minutes ago, but its users still get the old version. Fix the rollout: either finish
+  it with version 1.29, or roll back to the old version. Users must not notice.
 hints:
   - when: 'podsOf("shop").size() > podsOf("shop").ready().size()'
     say: 'kubectl get pods shows a pod that does not start. kubectl describe pod says why.'
   - when: 'podsOf("shop").size() > podsOf("shop").ready().size()'
     say: 'Which image does the Deployment use? kubectl rollout history deployment shop lists the versions.'
 grade:
-  - name: the shop can grow to six pods
+  - name: the shop can scale to six pods
     points: 3
     finally: 'podsOf("shop").ready().filter(p, p.spec.containers[0].image.matches("(^|/)nginx:1[.]2[89]([.-]|$)")).size() >= 6'
-  - {name: users do not notice that, points: 1, finally: 'traffic["users"].longestOutage < duration("2s") && podsOf("shop").ready().size() >= 6'}
+  - {name: users do not notice the scale-up, points: 1, finally: 'traffic["users"].longestOutage < duration("2s") && podsOf("shop").ready().size() >= 6'}
 harm:
   - {name: users notice nothing, points: 1, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
-  - {name: more users come, after: 10s, run: kubectl scale deployment shop --replicas=6}
+  - {name: traffic increases, after: 10s, run: kubectl scale deployment shop --replicas=6}
 
 solutions:
   - {name: back to the old version, run: "kubectl rollout undo deployment shop\nkubectl rollout status deployment shop"}
   - {name: the right tag, run: "kubectl set image deployment shop shop=nginx:1.29\nkubectl rollout status deployment shop"}
 wrong:
-  - {name: the pod is deleted, run: "kubectl delete $(kubectl get pods -o name | tail -1)\nsleep 30", fails: the shop can grow to six pods}
-  - {name: restarted, run: "kubectl rollout restart deployment shop\nsleep 60", fails: the shop can grow to six pods}
+  - {name: the pod is deleted, run: "kubectl delete $(kubectl get pods -o name | tail -1)\nsleep 30", fails: the shop can scale to six pods}
+  - {name: restarted, run: "kubectl rollout restart deployment shop\nsleep 60", fails: the shop can scale to six pods}

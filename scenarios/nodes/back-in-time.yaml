@@ -5,12 +5,12 @@ level: beginner
 claims: [C04]
 lesson: |
   A node that disappears is given time to return. It becomes NotReady 50 s after its last heartbeat, and its pods
-  tolerate that for another 300 s (their `tolerationSeconds`). A worker that is back earlier finds its pods as it left
+  tolerate that for another 300 s (their `tolerationSeconds`). A worker that comes back sooner finds its pods as it left
   them: nothing was deleted, and nothing was created elsewhere.
 
-  The kubelet starts their containers again. The pods keep their names, their node and their age; only the RESTARTS
-  column of `kubectl get pods` shows that something happened. A pod gets a new IP address, and whatever its containers
-  wrote outside a volume is gone.
+  The kubelet restarts their containers. The pods keep their names, their node and their age; only the RESTARTS column
+  of `kubectl get pods` shows that something happened. A pod gets a new IP address, and whatever its containers wrote
+  outside a volume is gone.
 
   So a quick reboot moves no pods. But until the worker is back, the application has one replica fewer, and Kubernetes
   does not create another one. Run enough replicas, or drain the node first.
@@ -47,7 +47,7 @@ steps:
   - name: worker-1 is switched on again
     at: 4m
     run: fault start worker-1
-  - name: its pod is as old as the others, and has been restarted once
+  - name: its pod is as old as the others, and has restarted once
     at: 5m
     run: kubectl get pods -o wide
 
@@ -79,5 +79,5 @@ questions:
       - podsOf("web").on("worker-1").ready().exists(p, p.status.containerStatuses[0].restartCount == 1)
       - podsOf("web").on("worker-1").ready().size() == 0
     because: |
-      Nothing is deleted before about six minutes have passed. Until then the pod belongs to worker-1, and the kubelet
-      there starts its containers again.
+      Nothing is deleted for about six minutes. Until then the pod belongs to worker-1, and the kubelet there restarts
+      its containers.

@@ -3,12 +3,13 @@ name: crash-or-delete
 title: Three programs crash, and later their pods are deleted
 level: beginner
 lesson: |
-  You describe what you want, and programs work until the cluster matches it. Two different programs did these repairs:
+  You describe what you want, and Kubernetes works to make the cluster match it. Two different components made these
+  repairs:
 
-  - The **kubelet** runs on every node. It starts the containers of the pods there, and starts them again when they
-    crash. The pods stay the same, and `RESTARTS` counts.
-  - The **controller manager** runs in the control plane. It compares what you want, three pods of `web`, with what is
-    there. If three are missing, it creates three, and the new ones have new names.
+  - The **kubelet** runs on every node. It starts the containers of the pods there, and restarts them when they crash.
+    The pods stay the same, and the `RESTARTS` count goes up.
+  - The **controller manager** runs in the control plane. It compares the desired state, three `web` pods, with the
+    actual state. If three are missing, it creates three, and the new ones have new names.
 duration: 90s
 try: [disk.fsync=200ms]
 
@@ -40,10 +41,10 @@ steps:
     run: kubectl get pods
 
 expect:
-  - name: each container is started again in its pod
+  - name: each container is restarted in the same pod
     eventually: podsOf("web").ready().size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 1)
     between: [20s, 30s]
-  - name: three new pods run
+  - name: three new pods are running
     eventually: podsOf("web").ready().size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 0)
     again: true
     between: [1m, 1m10s]
@@ -53,18 +54,18 @@ questions:
     ask: The program in each of web's three pods crashes now. What does kubectl get pods show ten seconds later?
     choices: [the same three pods, three new pods, no pods]
     answer: 1
-    shown: each container is started again in its pod
+    shown: each container is restarted in the same pod
     at: 10s
     holds:
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 1)
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 0)
       - podsOf("web").size() == 0
-    because: The kubelet of each node sees that a container has ended, and starts it again in the same pod.
+    because: The kubelet on each node sees that a container has exited, and restarts it in the same pod.
   - before: somebody deletes all pods
     ask: Now somebody deletes all three pods. What does kubectl get pods show ten seconds later?
     choices: [the same three pods, three new pods, no pods]
     answer: 2
-    shown: three new pods run
+    shown: three new pods are running
     at: 10s
     holds:
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 1)

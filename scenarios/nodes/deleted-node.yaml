@@ -4,7 +4,7 @@ title: Somebody deletes a running node from the API
 level: intermediate
 lesson: |
   `kubectl delete node` removes the Node object, not the machine. But it is not harmless. Once the node has been missing
-  for 40 s, the pod garbage collector deletes its pods. It ignores disruption budgets, and gives the pods no grace
+  for 40 s, the pod garbage collector deletes its pods. It ignores PodDisruptionBudgets, and gives the pods no grace
   period. Their controllers create new ones elsewhere.
 
   The kubelet on the machine keeps running, but it registers its node only once, when it starts. So the worker stays
@@ -58,7 +58,7 @@ expect:
   - name: the node does not come back by itself
     always: '!("worker-1" in nodes)'
     between: [1m1s, 4m]
-  - name: it is back when its kubelet restarts
+  - name: the node returns when its kubelet restarts
     eventually: '"worker-1" in nodes && nodes["worker-1"].ready == "True"'
     again: true
     between: [4m, 4m15s]

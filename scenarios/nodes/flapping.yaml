@@ -6,10 +6,10 @@ claims: [C04]
 lesson: |
   When a node fails for good, its pods are replaced within six minutes. When a node fails and recovers again and again,
   they may never be replaced. Pods are evicted only after their node has been NotReady for 300 s without a break. Each
-  recovery removes the taint, and the next failure starts the 300 s from zero.
+  recovery removes the taint, and the next failure restarts the 300 s timer.
 
-  Users suffer each time. Until the node is NotReady, 50 s after its last heartbeat, the Service keeps sending requests
-  to a pod that cannot be reached.
+  Users are affected each time. Until the node is NotReady, 50 s after its last heartbeat, the Service keeps sending
+  requests to a pod that cannot be reached.
 
   Kubernetes does not remember earlier failures, so set up an alert for nodes whose Ready condition changes often. Take
   such a node out of service while it is reachable: `kubectl drain` moves its work to other nodes, and it gets no new
@@ -82,10 +82,10 @@ expect:
     always: podsOf("web").on("worker-1").running().size() == 1 && podsOf("web").terminating().size() == 0
     between: [0s, 11m]
     steady: true
-  - name: users lose requests each time
+  - name: user requests fail each time
     at: 11m
     that: traffic["users"].failed > 80
-  - name: after the drain they lose none
+  - name: no requests fail after the drain
     always: traffic["users"].up && podsOf("web").on("worker-1").size() == 0
     between: [11m30s, 15m]
 
@@ -106,5 +106,5 @@ questions:
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 3
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 2
     because: |
-      The 300 s count from the moment when the node became NotReady. When it recovers, the taint is removed, and the
-      next failure starts from zero.
+      The 300 s timer starts when the node becomes NotReady. When it recovers, the taint is removed, and the next
+      failure restarts the timer.

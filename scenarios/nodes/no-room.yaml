@@ -4,14 +4,16 @@ title: A worker dies, and the others are almost full
 level: beginner
 claims: [C02]
 lesson: |
-  When a worker dies, the ReplicaSet creates new pods for the lost ones. That does not mean that they run. The scheduler
-  needs a node with enough room. If there is none, the pods stay Pending until there is, for minutes or for days.
+  When a worker dies, the ReplicaSet creates new pods to replace the lost ones. That does not mean that they will run.
+  The scheduler needs a node with enough room. If there is none, the pods stay Pending until there is, for minutes or
+  for days.
 
   What counts is what pods request, not what they use. Each pod here requests 1.5 CPUs (`resources.requests`). Two of
   them fit on a worker with four CPUs. A third does not, however idle the worker is.
 
-  Keep enough room free to replace one worker, or a whole zone if that may fail. `kubectl describe node` shows under
-  "Allocated resources" how much is taken. A `PriorityClass` decides which pods give way when there is not enough room.
+  Keep enough spare capacity to lose one worker, or a whole zone if that could fail. `kubectl describe node` shows how
+  much is taken under "Allocated resources". A `PriorityClass` decides which pods give way when there is not enough
+  room.
 duration: 12m
 
 cluster:

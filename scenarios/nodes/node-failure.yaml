@@ -121,7 +121,7 @@ questions:
       Two waits add up: the node becomes NotReady 50 s after its last heartbeat, and then each pod tolerates that for
       another 300 s.
   - before: worker-1 loses power
-    ask: worker-1 runs a pod of a Deployment, one of a DaemonSet, and a bare pod. Which are replaced on another node?
+    ask: worker-1 runs a Deployment pod, a DaemonSet pod, and a bare pod. Which are replaced on another node?
     choices: [all three, only the Deployment's, the Deployment's and the bare one, none]
     answer: 2
     shown: the bare pod is gone and not replaced
@@ -131,7 +131,7 @@ questions:
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 4 && !pods.exists(p, p.metadata.name == "lonely" && p.spec.nodeName != "worker-1")
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 4 && pods.exists(p, p.metadata.name == "lonely" && p.spec.nodeName != "worker-1")
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 3
-    because: A bare pod has no controller that would create another one, and a DaemonSet's pod belongs to its node.
+    because: A bare pod has no controller to replace it, and a DaemonSet's pod belongs to its node.
   - before: worker-1 is switched on again
     ask: worker-1 returns. Does the pod that was replaced move back to it?
     choices: ["yes, at once", "yes, after a minute or two", "no"]

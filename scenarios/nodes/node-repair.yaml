@@ -3,7 +3,7 @@ name: node-repair
 title: A worker is NotReady, although its machine is running
 level: beginner
 lesson: |
-  A node is Ready as long as its kubelet sends heartbeats. When the kubelet does not run, the node becomes NotReady,
+  A node is Ready as long as its kubelet sends heartbeats. When the kubelet is not running, the node becomes NotReady,
   although the machine and its containers are fine. So look at the kubelet first: `systemctl status kubelet`, then
   `journalctl -u kubelet`.
 
@@ -19,16 +19,16 @@ steps:
   - {name: the node is NotReady, when: 'nodes["${victim}"].ready == "Unknown"', run: kubectl get nodes}
 
 expect:
-  - name: NotReady comes 50 seconds after the last heartbeat
+  - name: NotReady 50 seconds after the last heartbeat
     eventually: nodes["${victim}"].ready == "Unknown"
     between: [1m10s, 1m26s]
 
 questions:
   - before: a service is switched off
     ask: The kubelet of one worker is stopped. After how many seconds does the node become NotReady?
-    measured: NotReady comes 50 seconds after the last heartbeat
+    measured: NotReady 50 seconds after the last heartbeat
     within: 15s
-    because: The controller manager waits for a heartbeat for 50 seconds (node-monitor-grace-period), and looks every 5 seconds.
+    because: The controller manager waits 50 seconds for a heartbeat (node-monitor-grace-period), and checks every 5 seconds.
 
 task: A worker is NotReady. Make it Ready again, and make sure that it also comes back after a reboot.
 hints:

@@ -12,8 +12,8 @@ lesson: |
   fails, the application is down for almost six minutes, until the pods are replaced.
 
   So after a failure, check where the pods are, with `kubectl get pods -o wide`.
-  `kubectl rollout restart deployment web` replaces all pods of `web`, one after another, and the scheduler spreads the
-  new ones over all workers. The descheduler, a separate project, can do this regularly.
+  `kubectl rollout restart deployment web` replaces all `web` pods, one after another, and the scheduler spreads the new
+  ones over all workers. The descheduler, a separate project, can do this regularly.
 duration: 18m
 
 cluster:
@@ -74,9 +74,9 @@ expect:
   - name: worker-1 is back and stays empty
     at: 10m30s
     that: nodes["worker-1"].ready == "True" && podsOf("web").on("worker-2").ready().size() == 2
-  - name: the second failure is an outage
+  - name: the second failure causes an outage
     finally: traffic["users"].longestOutage > duration("5m30s") && traffic["users"].longestOutage < duration("6m10s")
-  - name: it ends when both are replaced on worker-1
+  - name: the outage ends when both pods are replaced on worker-1
     eventually: podsOf("web").on("worker-1").ready().size() == 2
     between: [16m38s, 17m]
 
@@ -94,11 +94,11 @@ questions:
       - podsOf("web").on("worker-1").ready().size() == 2
     because: The lost pod was replaced on worker-2 while worker-1 was off, and nothing moves a running pod.
   - before: worker-2 loses power
-    ask: worker-2 loses power now. How long do the users of web get no answer?
+    ask: worker-2 loses power now. How long is web down for its users?
     choices: [a few seconds, about 50 seconds, almost six minutes, until worker-2 is back]
     times: [5s, 50s, 6m, ~]
     answer: 3
-    shown: it ends when both are replaced on worker-1
+    shown: the outage ends when both pods are replaced on worker-1
     because: |
       Both pods are lost at once. They are replaced only after the node has been NotReady for 300 s, and it takes 50 s
       to become NotReady.

@@ -7,13 +7,13 @@ lesson: |
   After a failure there may not be room for all pods. Without priorities, the new pods stay Pending, however important
   they are, because the other pods were there first.
 
-  A PriorityClass changes that. `web` has the priority 1000 and `report` has none, which means 0. When no worker has
-  room for the new pod of `web`, the scheduler deletes a pod with a lower priority to make room: this is called
-  preemption. The pod of `report` waits instead.
+  A PriorityClass changes that. `web` has priority 1000 and `report` has none, which means 0. When no worker has room
+  for the new `web` pod, the scheduler deletes a pod with a lower priority to make room: this is called preemption. The
+  `report` pod waits instead.
 
-  Give the pods that users need a higher priority before the first failure. Then the cluster needs less spare room,
-  because a failure only holds up work that can wait. A preempted pod gets its grace period, but disruption budgets are
-  respected only where possible.
+  Give the pods that users need a higher priority before the first failure. Then the cluster needs less spare capacity,
+  because a failure only holds up work that can wait. A preempted pod gets its grace period, but PodDisruptionBudgets
+  are respected only on a best-effort basis.
 duration: 9m
 
 cluster:
@@ -69,12 +69,12 @@ steps:
   - name: worker-1 loses power
     at: 1m
     run: fault crash worker-1
-  - name: web is complete, and two pods of report are Pending
+  - name: web has all its pods, and two report pods are Pending
     at: 8m
     run: kubectl get pods -o wide
 
 expect:
-  - name: the lost pod of web is replaced
+  - name: the lost web pod is replaced
     eventually: podsOf("web").filter(p, p.spec.nodeName != "worker-1").ready().size() == 3
     between: [6m38s, 7m5s]
   - name: report has one pod left, and two wait
@@ -86,7 +86,7 @@ questions:
     ask: |
       Three workers have room for two pods each. web and report have three pods each, and web has the higher priority.
       worker-1 dies. How many pods of each are ready seven minutes later?
-    choices: [3 of web and 1 of report, 2 of web and 2 of report, 3 of web and 3 of report]
+    choices: [3 web and 1 report, 2 web and 2 report, 3 web and 3 report]
     answer: 1
     shown: report has one pod left, and two wait
     at: 7m
@@ -95,5 +95,5 @@ questions:
       - podsOf("web").ready().size() == 2 && podsOf("report").ready().size() == 2
       - podsOf("web").ready().size() == 3 && podsOf("report").ready().size() == 3
     because: |
-      There is room for four of the six pods. The scheduler deletes a running pod of report to make room for the new one
-      of web.
+      There is room for four of the six pods. The scheduler preempts a running report pod to make room for the new web
+      pod.

@@ -1,14 +1,14 @@
 ksim: 1
 name: stuck-terminating
-title: A worker has burned down, and a database ran on it
+title: A worker that was running a database has burned down
 level: intermediate
 lesson: |
-  A deleted pod disappears only when its kubelet confirms that it has ended. The kubelet of a dead machine cannot do
+  A deleted pod disappears only when its kubelet confirms that it has stopped. The kubelet on a dead machine cannot do
   that, so the pod stays Terminating. The StatefulSet waits, because two pods with the same name could write to the same
   disk.
 
-  Only you can know that the machine is off for good. If it is, `kubectl delete node` is the simplest way: the pods of a
-  node that does not exist are deleted by force. For a node that will return, use the taint
+  Only you can know that the machine is off for good. If it is, `kubectl delete node` is the simplest fix: pods on a
+  node that no longer exists are force-deleted. For a node that will return, use the taint
   `node.kubernetes.io/out-of-service`: it also detaches the disks at once. `kubectl delete pod --force` removes only the
   pod.
 
@@ -36,20 +36,20 @@ manifests:
           containers: [{name: db, image: "postgres:17"}]
 
 steps:
-  - {name: the machine of db-0 burns down, at: 1m, run: "fault lose-disk ${burned}; fault crash ${burned}"}
+  - {name: db-0's machine burns down, at: 1m, run: "fault lose-disk ${burned}; fault crash ${burned}"}
   - {name: db-0 is Terminating, at: 8m, run: kubectl get pods -o wide}
 
 expect:
-  - name: db-0 is deleted after six minutes, and stays
+  - name: db-0 is deleted after six minutes, but stays Terminating
     always: podsOf("db").size() == 1 && podsOf("db").terminating().size() == 1
     between: [7m, 10m]
 
 questions:
-  - before: the machine of db-0 burns down
-    ask: The only pod of a StatefulSet was on this machine. When is it replaced?
+  - before: db-0's machine burns down
+    ask: A StatefulSet's only pod was on this machine. When is it replaced?
     choices: [after about six minutes, after about eleven minutes, not until somebody intervenes]
     answer: 3
-    shown: db-0 is deleted after six minutes, and stays
+    shown: db-0 is deleted after six minutes, but stays Terminating
     at: 12m
     holds:
       - podsOf("db").ready().size() == 1
@@ -63,7 +63,7 @@ task: |
 timeLimit: 15m
 hints:
   - when: 'podsOf("db").terminating().size() > 0'
-    say: 'kubectl describe pod db-0 shows which node it is on. Can that node''s kubelet still answer?'
+    say: 'kubectl describe pod db-0 shows which node it is on. Can that node''s kubelet still respond?'
   - when: 'podsOf("db").terminating().size() > 0'
     say: 'The cluster is waiting for a machine that no longer exists. Tell it so.'
 grade:
@@ -77,8 +77,8 @@ solutions:
   - {name: the taint, run: "kubectl taint node ${burned} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute\nsleep 60"}
   - {name: deleted by force, run: kubectl delete pod db-0 --force}
 wrong:
-  - {name: deleted once more, run: kubectl delete pod db-0 --wait=false, fails: db-0 runs on another machine}
+  - {name: deleted again, run: kubectl delete pod db-0 --wait=false, fails: db-0 runs on another machine}
   - {name: drained, run: "kubectl drain ${burned} --timeout=2m", fails: db-0 runs on another machine}
   - {name: switched on again, run: "fault start ${burned}\nsleep 120", fails: db-0 runs on another machine}
-  - {name: a pod of the same name elsewhere, run: "kubectl create namespace other\nkubectl run db-0 -n other --image=postgres:17\nsleep 20", fails: db-0 runs on another machine}
+  - {name: a pod with the same name elsewhere, run: "kubectl create namespace other\nkubectl run db-0 -n other --image=postgres:17\nsleep 20", fails: db-0 runs on another machine}
   - {name: all nodes but one are deleted, run: "kubectl delete node/${burned} $(kubectl get nodes -o name | grep worker | grep -v ${burned} | head -1)\nsleep 60", fails: the other workers stay in use}

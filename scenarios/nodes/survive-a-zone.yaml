@@ -1,17 +1,17 @@
 ksim: 1
 name: survive-a-zone
-title: All pods of the shop run in one zone, and that zone will fail
+title: All of the shop's pods run in one zone, and that zone will fail
 level: intermediate
 lesson: |
   Replicas protect an application only if they do not fail together. The scheduler spreads them by default, but a
   `nodeSelector`, or a volume in one zone, keeps them in one place.
 
-  `topologySpreadConstraints` with the key `topology.kubernetes.io/zone` spread pods over zones. With `DoNotSchedule` the
-  rule is strict: while a zone is down, the pods that belong there may stay Pending. `ScheduleAnyway` is only a preference, but it
-  lets the other zones take them.
+  `topologySpreadConstraints` with the key `topology.kubernetes.io/zone` spread pods across zones. With `DoNotSchedule`
+  the rule is strict: while a zone is down, the pods that belong there may stay Pending. `ScheduleAnyway` is only a
+  preference, but it lets the other zones take them.
 
-  Users still notice the failure: for about 50 s, until the lost node is NotReady, a third of the requests go to the
-  pod in the lost zone. Clients that try again get an answer from one of the other two.
+  Users still notice the failure: for about 50 s, until the lost node is NotReady, a third of the requests go to the pod
+  in the lost zone. Clients that retry get a response from one of the other two.
 
   Check this before a zone fails: `kubectl get pods -o wide` shows where the pods run.
 duration: 5m
@@ -45,9 +45,9 @@ traffic:
   - {name: users, service: shop, every: 200ms, timeout: 1s, from: cp-1}
 
 steps:
-  - {name: the zone of the shop loses power, at: 1m, run: "fault crash zone/${home}"}
+  - {name: the shop's zone loses power, at: 1m, run: "fault crash zone/${home}"}
   - {name: the zone is back, at: 3m, run: "fault start zone/${home}"}
-  - {name: the shop answers again, when: 'traffic["users"].up', run: kubectl get pods -o wide}
+  - {name: the shop responds again, when: 'traffic["users"].up', run: kubectl get pods -o wide}
 
 expect:
   - name: no request succeeds while the zone is down
@@ -55,7 +55,7 @@ expect:
     between: [1m2s, 3m]
 
 questions:
-  - before: the zone of the shop loses power
+  - before: the shop's zone loses power
     ask: The shop has three replicas, all in one zone. The zone loses power for two minutes. How many requests fail?
     choices: [all, a third, none]
     answer: 1
@@ -65,10 +65,12 @@ questions:
       - traffic["users"].longestOutage > duration("1m")
       - traffic["users"].failed > 0 && traffic["users"].longestOutage < duration("10s")
       - traffic["users"].failed == 0
-    because: The replicas fail together, and they are not replaced in time, since it takes 50 seconds until their nodes are even NotReady.
+    because: >-
+      The replicas fail together, and they are not replaced in time, since it takes 50 seconds just for their nodes to
+      become NotReady.
 
 task: |
-  The shop runs only in zone ${home}. Change its Deployment so that the shop keeps answering when a whole zone fails.
+  The shop runs only in zone ${home}. Change its Deployment so that the shop keeps responding when a whole zone fails.
   Some requests may fail until the cluster has noticed the failure, but never all of them. The shop must stay available
   while you do this.
 hints:
@@ -81,16 +83,16 @@ hints:
   - when: '!deployments.exists(d, d.metadata.name == "shop" && has(d.spec.template.spec.topologySpreadConstraints))'
     say: 'topologySpreadConstraints in the template ask for pods in different zones. kubectl explain pod.spec.topologySpreadConstraints lists the fields.'
 grade:
-  - name: the shop answers while the zone is down
+  - name: the shop responds while the zone is down
     points: 3
     always: 'traffic["users"].longestOutage < duration("5s") && podsOf("shop").ready().size() >= 1 && podsOf("shop").on("cp-1").size() == 0'
-  - name: the shop still has three replicas or more, in more than one zone
+  - name: the shop still has at least three replicas, in more than one zone
     points: 1
     finally: 'podsOf("shop").ready().size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
 harm:
-  - {name: the shop answers all the time, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - {name: the shop stays available, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
-  - name: one zone after the other loses power for 40 seconds
+  - name: each zone in turn loses power for 40 seconds
     after: 30s
     run: |
       for zone in a b c; do
@@ -101,7 +103,7 @@ then:
       done
 
 solutions:
-  - name: spread over the zones
+  - name: spread across the zones
     run: |
       kubectl patch deployment shop --type=json -p '[{"op": "remove", "path": "/spec/template/spec/nodeSelector"}]'
       kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": {"matchLabels": {"app": "shop"}}}]}}}}'
@@ -111,7 +113,7 @@ wrong:
     run: |
       kubectl scale deployment shop --replicas=6
       kubectl rollout status deployment shop
-    fails: the shop answers while the zone is down
+    fails: the shop responds while the zone is down
   - name: moved to another zone, all together
     run: |
       for zone in a b c; do
@@ -121,14 +123,14 @@ wrong:
       kubectl create deployment shop --image=nginx:1.28 --replicas=3 --port=80
       kubectl patch deployment shop -p "{\"spec\": {\"template\": {\"spec\": {\"nodeSelector\": {\"topology.kubernetes.io/zone\": \"$other\"}}}}}"
       kubectl rollout status deployment shop
-    fails: the shop answers while the zone is down
+    fails: the shop responds while the zone is down
   - name: moved to the control plane node
     run: |
       kubectl patch deployment shop --type=json -p '[{"op": "remove", "path": "/spec/template/spec/nodeSelector"}]'
       kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"nodeName": "cp-1"}}}}'
       kubectl rollout status deployment shop
-    fails: the shop answers while the zone is down
-  - name: another pod answers for the shop
+    fails: the shop responds while the zone is down
+  - name: another pod serves the shop's traffic
     run: |
       kubectl create -f - <<END
       apiVersion: v1
@@ -140,4 +142,4 @@ wrong:
         containers: [{name: shop, image: "nginx:1.28", ports: [{containerPort: 80}]}]
       END
       sleep 20
-    fails: the shop answers while the zone is down
+    fails: the shop responds while the zone is down

@@ -1,16 +1,16 @@
 ksim: 1
 name: zone-loss-spread
-title: A zone is lost, and a strict rule spreads the pods over zones
+title: A zone is lost, and a strict rule spreads the pods across zones
 level: advanced
 lesson: |
-  `topologySpreadConstraints` spread pods over zones. `maxSkew: 1` allows a difference of one pod between two zones, and
-  `whenUnsatisfiable: DoNotSchedule` makes that strict. When a whole zone is lost, the rule turns against the
+  `topologySpreadConstraints` spread pods across zones. `maxSkew: 1` allows a difference of one pod between two zones,
+  and `whenUnsatisfiable: DoNotSchedule` makes that strict. When a whole zone is lost, the rule works against the
   application: the lost zone counts as a zone with no pods. Each of the others has two already, and a third would be too
   many. So the new pods stay Pending while four workers have room.
 
-  The rule counts zone c because its Node objects still exist. `nodeTaintsPolicy: Honor` leaves out nodes whose taints
-  the pod does not tolerate, such as nodes that are gone. The default is Ignore. `whenUnsatisfiable: ScheduleAnyway`
-  helps too: then the rule is a preference, not a condition.
+  The rule counts zone c because its Node objects still exist. `nodeTaintsPolicy: Honor` excludes nodes whose taints the
+  pod does not tolerate, such as nodes that are gone. The default is Ignore. `whenUnsatisfiable: ScheduleAnyway` helps
+  too: then the rule is a preference, not a requirement.
 
   Set one of them before you need it.
 duration: 14m
@@ -51,7 +51,7 @@ steps:
   - name: two pods are Pending, and four workers have room
     at: 8m
     run: kubectl get pods -o wide
-  - name: the rule is told to leave out nodes that are gone
+  - name: the constraint is changed to exclude lost nodes
     at: 10m
     run: |
       kubectl patch deployment web --type json --patch \
@@ -59,7 +59,7 @@ steps:
       kubectl rollout status deployment web | tail -1
 
 expect:
-  - name: the pods of zone c are deleted
+  - name: the pods in zone c are deleted
     eventually: podsOf("web").terminating().size() == 2
     between: [6m38s, 7m10s]
   - name: no worker takes the new ones
@@ -73,8 +73,8 @@ expect:
 questions:
   - before: zone c loses power
     ask: |
-      Six pods are spread over three zones, with maxSkew: 1 and DoNotSchedule. One zone loses power. How many pods are
-      ready eight minutes later? The other zones have room for all.
+      Six pods are spread across three zones, with maxSkew: 1 and DoNotSchedule. One zone loses power. The other zones
+      have room for all the pods. How many pods are ready eight minutes later?
     choices: [six, five, four]
     answer: 3
     shown: no worker takes the new ones
@@ -84,5 +84,5 @@ questions:
       - podsOf("web").ready().size() == 5
       - podsOf("web").ready().size() == 4
     because: |
-      The lost zone still counts, with no pod. A third pod in another zone would make a difference of three, and only
-      one is allowed.
+      The lost zone still counts, with zero pods. A third pod in another zone would create a skew of three, and only one
+      is allowed.

@@ -4,14 +4,14 @@ title: One of three etcd members is dead, and has to be replaced
 level: advanced
 claims: [C44, C46]
 lesson: |
-  It seems safer to add the new member first, and to remove the dead one later. etcd refuses this with
+  It seems safer to add the new member first, and to remove the dead one later. etcd rejects this with
   `unhealthy cluster`, for a good reason.
 
-  With a fourth member the majority (quorum) would be three, and only two run until the new one has joined. If its
-  address were wrong, the cluster would stop, and the mistake could not be undone.
+  With a fourth member the quorum (a majority of the members) would be three, and only two are running until the new one
+  has joined. If its address were wrong, the cluster would stop, and the mistake could not be undone.
 
   So remove the dead member first. That leaves two members, and both are running. Now you can add the new one: even
-  before it starts, two of three members run, which is a majority.
+  before it starts, two of three members are running, which is a quorum.
 
   The new member must start with an empty data directory and `--initial-cluster-state=existing`. With the state `new` it
   tries to create a new cluster, and fails.
@@ -34,7 +34,7 @@ files:
       export ETCDCTL_KEY=/etc/etcd/etcd-server.key
 
 steps:
-  - name: etcd-3 dies with its disk
+  - name: etcd-3 dies and loses its disk
     at: 30s
     run: |
       fault crash etcd-3
@@ -88,4 +88,4 @@ questions:
       - etcd.members.size() == 3
       - etcd.members.size() == 4
     because: |
-      The dead one still counts. Four members need three for a majority, and only two run.
+      The dead member still counts. With four members the quorum is three, and only two are running.

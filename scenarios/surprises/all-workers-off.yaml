@@ -1,17 +1,17 @@
 ksim: 1
 name: all-workers-off
-title: All workers lose power, and the one control plane node keeps running
+title: All workers lose power, and the only control plane node keeps running
 level: advanced
 lesson: |
   When one machine dies, its pods are evicted after six minutes. When all workers die, most of their pods are not
   evicted, however long you wait.
 
-  The controller manager looks at each zone (here the whole cluster is one). If at least three nodes and at least 55 %
-  of them are NotReady (`--unhealthy-zone-threshold`), it assumes that the network or the power has failed, and in a
-  zone of up to 50 nodes it stops evicting. At most one worker loses its pods: the one that became NotReady first.
+  The controller manager looks at each zone (here the whole cluster is one). If at least three nodes and at least 55% of
+  them are NotReady (`--unhealthy-zone-threshold`), it assumes that the network or the power has failed, and in a zone
+  of up to 50 nodes it stops evicting. At most one worker loses its pods: the one that became NotReady first.
 
-  So `kubectl get pods` shows running pods on machines without power. When the power is back, they start again where
-  they were.
+  So `kubectl get pods` shows running pods on machines without power. When the power is back, they restart on the same
+  nodes.
 
   Do not wait for the cluster to repair this. The number of control plane nodes matters, too: see `workers-off-three-masters`.
 duration: 13m
@@ -59,13 +59,15 @@ expect:
   - name: after nine minutes at least four of six pods are not marked for deletion
     at: 10m
     that: podsOf("web").filter(p, p.status.phase == "Running").size() - podsOf("web").terminating().size() >= 4 && podsOf("web").ready().size() == 0
-  - name: with the power they start again where they were
+  - name: when power returns, they restart on the same nodes
     eventually: podsOf("web").ready().filter(p, p.status.containerStatuses[0].restartCount == 1).size() >= 4
     between: [10m50s, 12m]
 
 questions:
   - before: all three workers lose power
-    ask: All three workers lose power; the one control plane node keeps running. How many of their six pods are marked for deletion in the next nine minutes?
+    ask: >-
+      All three workers lose power; the only control plane node keeps running. How many of their six pods are marked for
+      deletion in the next nine minutes?
     choices: [all six, "none, or those of one worker", as many as fit on the control plane node]
     answer: 2
     shown: after nine minutes at least four of six pods are not marked for deletion
@@ -75,4 +77,5 @@ questions:
       - podsOf("web").terminating().size() <= 2
       - podsOf("web").on("cp-1").size() > 0
     because: |
-      With three of four nodes NotReady the controller manager assumes a fault that evictions cannot repair, and stops them.
+      With three of four nodes NotReady, the controller manager assumes a problem that evictions cannot fix, and stops
+      evicting.

@@ -6,13 +6,14 @@ lesson: |
   This is `balancer-lost` with an older release. Up to v1.32 every kubelet reaches the API through the load balancer,
   even on the control plane nodes. So all six nodes become NotReady.
 
-  The controller manager is prepared for this: when no node at all is Ready, the fault is more likely on its own side
-  than on all machines at once. It removes the `NoExecute` taints again and stops evicting. When the load balancer
+  The controller manager is prepared for this: when no node at all is Ready, the problem is more likely to be on its own
+  side than on all machines at once. It removes the `NoExecute` taints again and stops evicting. When the load balancer
   returns, the heartbeats arrive, and the same pods keep running.
 
   It is a race, though. The controller manager may taint workers in the same pass in which it finds the last node
-  NotReady. Such a taint can stay, and that worker's pods are deleted after 300 s. This happens in about one of ten runs
-  of this scenario. In the one run that was measured with real programs, two of four workers lost their pods: 4 of 9.
+  NotReady. Such a taint can stay, and that worker's pods are deleted after 300 s. This happens in about one in ten runs
+  of this scenario. In the one run that was measured with real Kubernetes components, two of four workers lost their
+  pods: 4 of 9.
 
   Since v1.33 the control plane nodes stay Ready, so this protection does not apply, and all pods are evicted. Before you
   upgrade, add a second load balancer.
@@ -62,7 +63,7 @@ steps:
   - name: the load balancer loses power
     at: 1m
     run: fault crash lb-1
-  - name: the API servers still answer, if asked directly
+  - name: the API servers still respond to direct requests
     at: 3m
     run: kubectl --server https://cp-1:6443 get nodes
   - name: the load balancer is switched on again

@@ -5,18 +5,18 @@ level: advanced
 lesson: |
   Workers reach the API through the load balancer. Without it no heartbeats arrive, and healthy workers become NotReady.
 
-  Since v1.33 the kubelet of each control plane node uses the API server on its own machine (kubeadm's
+  Since v1.33 the kubelet on each control plane node uses the API server on its own machine (kubeadm's
   `ControlPlaneKubeletLocalMode`). So the control plane nodes stay Ready, the workers look dead, and after 300 s their
-  pods are marked for deletion. The kubelets learn about it when the load balancer returns, and stop every pod. A test
-  with the real programs of v1.36, in a single run, showed the same: all of its nine pods were marked for deletion.
+  pods are marked for deletion. The kubelets learn about it when the load balancer returns, and stop every pod. A single
+  test run with real v1.36 components showed the same: all nine of its pods were marked for deletion.
 
   Up to v1.32 the control plane nodes became NotReady, too. When no node at all is Ready, the controller manager stops
-  evicting, and most pods stay, or all: see `ksim run balancer-lost-before`.
+  evicting, and most or all pods stay: see `ksim run balancer-lost-before`.
 
-  Larger clusters lose fewer pods: eviction stops in a zone where at least three nodes and 55 % are NotReady.
+  Larger clusters lose fewer pods: eviction stops in a zone where at least three nodes and 55% are NotReady.
 
-  Run two load balancers with one virtual address (`ksim run two-balancers`). If you lose the only one, let the workers'
-  kubelets connect to a control plane node directly: put its address into `/etc/kubernetes/kubelet.conf` on each worker.
+  Run two load balancers with one virtual IP (`ksim run two-balancers`). If you lose the only one, let the workers'
+  kubelets connect to a control plane node directly: put its address in `/etc/kubernetes/kubelet.conf` on each worker.
   You can practise this in the drill `dead-balancer`.
 duration: 10m
 params: {release: v1.36}
@@ -64,7 +64,7 @@ steps:
   - name: the load balancer loses power
     at: 1m
     run: fault crash lb-1
-  - name: the API servers still answer, if asked directly
+  - name: the API servers still respond to direct requests
     at: 3m
     run: kubectl --server https://cp-1:6443 get nodes
   - name: the load balancer is switched on again
@@ -86,7 +86,7 @@ expect:
     that: traffic["users"].failed == 0 && podsOf("web").ready().size() == 0
   - name: then the application is down for more than 10 s
     finally: traffic["users"].longestOutage > duration("10s")
-  - name: until the new pods have started
+  - name: the outage lasts until the new pods have started
     eventually: podsOf("web").ready().size() == 6
     again: true
     between: [7m30s, 9m30s]
@@ -98,7 +98,7 @@ questions:
       - they keep running, and nothing happens to them
       - they keep running, and all are stopped when the load balancer returns
       - they are stopped after about six minutes, while the load balancer is off
-      - those of one worker are replaced, and the others keep running
+      - the pods on one worker are replaced, and the others keep running
     answer: 2
     shown: then the application is down for more than 10 s
     at: 6m3s

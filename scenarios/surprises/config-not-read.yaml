@@ -10,10 +10,10 @@ lesson: |
   restart pods when a ConfigMap or a Secret changes, because you may not want a restart at that moment. So a wrong value
   can go unnoticed for weeks, until a node dies: then some pods have the new value, and the others the old one.
 
-  Restart them yourself after a change: `kubectl rollout restart deployment shop`. Many charts put a checksum of the ConfigMap into the
-  pod template, so that each change is a new version.
+  Restart them yourself after a change: `kubectl rollout restart deployment shop`. Many Helm charts put a checksum of
+  the ConfigMap into the pod template, so that each change triggers a rollout.
 
-  Settings that are mounted as files do change, within a minute or two, but the application must read them again.
+  Settings that are mounted as files do change, within a minute or two, but the application must reload them.
 duration: 5m
 try: [disk.fsync=200ms]
 
@@ -88,4 +88,4 @@ questions:
     shown: the ConfigMap has the new value, and no pod is replaced
     prints: ['LOG_LEVEL=debug', 'LOG_LEVEL=info', 'LOG_LEVEL=debug']
     because: |
-      A container gets its environment when it starts, and a change of a ConfigMap does not restart it.
+      A container gets its environment when it starts, and changing a ConfigMap does not restart it.

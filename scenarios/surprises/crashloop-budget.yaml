@@ -4,15 +4,15 @@ title: A worker is drained while an application on it keeps crashing
 level: intermediate
 claims: [C07]
 lesson: |
-  Both pods of this application keep crashing. They serve no users, and still the drain of their machine hangs.
+  Both pods of this application keep crashing. They serve no users, yet draining their node still hangs.
 
-  The budget (PodDisruptionBudget) demands one healthy pod, and there is none. So it allows no eviction, not even of a
-  broken pod: that could interrupt its recovery. The default of `unhealthyPodEvictionPolicy` is `IfHealthyBudget`:
-  broken pods may be evicted only while the budget is met.
+  The PodDisruptionBudget (PDB) requires one healthy pod, and there is none. So it allows no eviction, not even of a
+  broken pod: that could interrupt its recovery. The default for `unhealthyPodEvictionPolicy` is `IfHealthyBudget`:
+  broken pods may be evicted only while the PDB is satisfied.
 
-  Set `unhealthyPodEvictionPolicy: AlwaysAllow` in your budgets (available since v1.27). Then pods that run without
-  being ready can always be evicted, and healthy pods are as protected as before. In older releases, delete the broken
-  pod with `kubectl delete pod`: budgets count for evictions only.
+  Set `unhealthyPodEvictionPolicy: AlwaysAllow` in your PDBs (available since v1.27). Then pods that are running but not
+  ready can always be evicted, and healthy pods are as protected as before. In older releases, delete the broken pod
+  with `kubectl delete pod`: PDBs apply only to evictions.
 duration: 6m
 try: [workers=1]
 
@@ -56,12 +56,12 @@ steps:
     at: 2m
     run: kubectl get pods -o wide
     output: CrashLoopBackOff|Error
-  - name: their machine is drained
+  - name: their node is drained
     after: 1s
     run: kubectl drain worker-1 --timeout=1m
     exit: 1
     output: Cannot evict pod as it would violate the pod's disruption budget
-  - name: the budget is told to allow the eviction of broken pods
+  - name: the PDB is changed to allow evicting unhealthy pods
     at: 4m
     run: |
       kubectl patch pdb api -p '{"spec": {"unhealthyPodEvictionPolicy": "AlwaysAllow"}}'
@@ -75,14 +75,14 @@ expect:
   - name: with AlwaysAllow it is evicted
     eventually: podsOf("api").on("worker-1").size() == 0
     between: [4m, 4m40s]
-  - name: the budget allows no eviction
+  - name: the PDB allows no evictions
     always: pdbs.all(b, b.status.disruptionsAllowed == 0)
     between: [1m, 4m]
     steady: true
 
 questions:
-  - before: their machine is drained
-    ask: Both pods of an application keep crashing, and its budget demands one healthy pod. What does the drain do with them?
+  - before: their node is drained
+    ask: Both pods of an application keep crashing, and its PDB requires one healthy pod. What does the drain do with them?
     choices:
       - it evicts them at once because they do not work anyway
       - it cannot evict them
@@ -95,4 +95,4 @@ questions:
       - podsOf("api").on("worker-1").size() == 1
       - podsOf("api").on("worker-1").size() == 0
     because: |
-      The budget is not met, so it allows no eviction at all, unless its unhealthyPodEvictionPolicy is AlwaysAllow.
+      The PDB is not satisfied, so it allows no evictions at all, unless its unhealthyPodEvictionPolicy is AlwaysAllow.

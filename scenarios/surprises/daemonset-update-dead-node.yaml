@@ -3,11 +3,12 @@ name: daemonset-update-dead-node
 title: A DaemonSet is updated while one machine is dead
 level: intermediate
 lesson: |
-  A DaemonSet runs one pod on each node and updates them one by one: at most `maxUnavailable` may be missing, 1 by default.
+  A DaemonSet runs one pod on each node and updates them one by one: at most `maxUnavailable` may be unavailable, 1 by
+  default.
 
-  The pod on the dead machine is already missing, so no other pod may be. The update replaces that pod first. It is
-  marked for deletion and stays Terminating, because only the dead machine's kubelet could confirm that it has ended. No
-  other pod is updated, however long you wait. A security fix would reach none of the healthy nodes.
+  The pod on the dead machine is already unavailable, so no other pod may be. The update replaces that pod first. It is
+  marked for deletion and stays Terminating, because only the dead machine's kubelet could confirm that it has stopped.
+  No other pod is updated, however long you wait. A security fix would reach none of the healthy nodes.
 
   Delete the stuck pod with `--force`, if you are sure that the machine is off, or delete the node from the cluster.
   Then the update continues. In a large cluster there is always a dead machine, so set `maxUnavailable` to a few
@@ -49,7 +50,7 @@ steps:
   - name: the pod on the dead machine blocks the update
     after: 1s
     run: kubectl get pods -o wide
-  - name: it is deleted by force
+  - name: it is force-deleted
     at: 5m
     run: |
       kubectl delete pod --force $(kubectl get pods -o wide | awk '/worker-2/ {print $1}')
@@ -62,7 +63,7 @@ expect:
   - name: after three minutes no healthy node has the new version
     at: 5m
     that: podsOf("agent").size() == 4 && podsOf("agent").terminating().size() == 1 && podsOf("agent").all(p, p.spec.containers[0].image == "agent:1")
-  - name: without the stuck pod the update is completed
+  - name: without the stuck pod, the update completes
     eventually: podsOf("agent").ready().filter(p, p.spec.containers[0].image == "agent:2").size() == 3
     between: [5m, 6m]
 
@@ -78,4 +79,4 @@ questions:
       - podsOf("agent").ready().filter(p, p.spec.containers[0].image == "agent:2").size() == 3
       - podsOf("agent").ready().filter(p, p.spec.containers[0].image == "agent:2").size() == 2
     because: |
-      One pod may be missing during the update, and one is missing already: the one on the dead machine.
+      One pod may be unavailable during the update, and one already is: the one on the dead machine.

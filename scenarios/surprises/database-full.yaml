@@ -3,18 +3,18 @@ name: database-full
 title: etcd is full, and everything that filled it is deleted
 level: advanced
 lesson: |
-  The size of etcd's file is limited by `--quota-backend-bytes`: 2 GiB by default, 4 MB here. When it is reached, etcd
-  raises the alarm NOSPACE and refuses every write. Objects can be neither created nor changed, heartbeats are lost, and
-  the controllers stop.
+  The size of etcd's database file is limited by `--quota-backend-bytes`: 2 GiB by default, 4 MB here. When the quota is
+  reached, etcd raises the NOSPACE alarm and rejects every write. Objects can be neither created nor changed, heartbeats
+  are lost, and the controllers stop.
 
   Deleting is still allowed. But etcd keeps old versions of everything, and the file does not shrink. Above all, the
   alarm stays until somebody disarms it.
 
   So the repair has three steps, and their order matters: `etcdctl compact` discards the old versions, `etcdctl defrag`
-  makes the file smaller, one member after another, and `etcdctl alarm disarm` allows writes again.
+  shrinks the file (one member at a time), and `etcdctl alarm disarm` allows writes again.
 
-  Monitor the size (`etcdctl endpoint status`), and find out which objects take so much space: often these are events,
-  or large Secrets and ConfigMaps.
+  Monitor the size (`etcdctl endpoint status`), and find out which objects take up so much space: often these are
+  events, or large Secrets and ConfigMaps.
 duration: 8m
 try: [quota-backend-bytes=2147483648]
 
@@ -48,7 +48,7 @@ steps:
   - name: all reports are deleted
     at: 1m
     run: kubectl delete $(kubectl get configmaps -o name | grep report)
-  - name: and still nothing can be created
+  - name: creating an object still fails
     at: 2m
     run: kubectl create configmap note --from-literal=a=b
     exit: 1
@@ -73,14 +73,14 @@ expect:
   - name: no write succeeds until the alarm is disarmed
     always: '!traffic["writes"].up'
     between: [1m, 3m]
-  - name: the controller manager stops meanwhile
+  - name: the controller manager stops in the meantime
     always: leaders("kube-controller-manager").size() == 0
     between: [1m, 3m]
   - name: without the alarm everything works again
     finally: configmaps.exists(c, c.metadata.name == "note") && traffic["writes"].up
 
 questions:
-  - before: and still nothing can be created
+  - before: creating an object still fails
     ask: etcd was full, and everything that filled it has just been deleted. Can you create an object now?
     choices:
       - "yes"
@@ -94,4 +94,4 @@ questions:
       - '!traffic["writes"].up'
       - traffic["writes"].up
     because: |
-      The alarm NOSPACE blocks writes until somebody disarms it, however much is deleted.
+      The NOSPACE alarm blocks writes until somebody disarms it, however much is deleted.

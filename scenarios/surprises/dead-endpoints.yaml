@@ -7,15 +7,14 @@ lesson: |
   While the only control plane node is down, everything seems fine: the pods run, and their users notice nothing. Then a
   worker dies.
 
-  Each worker distributes the requests to a Service by itself, with rules that kube-proxy has written from a list of the
-  ready pods. Only the control plane updates this list. So the dead pod stays on it, and a third of the new connections
-  go to a machine that does not answer, for as long as the control plane is down. Otherwise this would last less than a
-  minute.
+  Each worker load-balances Service traffic on its own, using rules that kube-proxy builds from a list of ready pods.
+  Only the control plane updates this list. So the dead pod stays on it, and a third of the new connections go to a
+  machine that does not respond, for as long as the control plane is down. Otherwise this would last less than a minute.
 
   "Applications keep running without the control plane" is true only until the next failure. Repair a control plane node
-  as quickly as an application, and have three of them.
+  as urgently as you would an application, and run three of them.
 
-  To help users in the meantime, let clients repeat requests that time out, or remove the dead backend from your own
+  To help users in the meantime, have clients retry requests that time out, or remove the dead backend from your own
   load balancer.
 duration: 9m
 try: [controlPlanes=3]
@@ -93,4 +92,4 @@ questions:
       - traffic["users"].failed > 0 && traffic["users"].failed < 60
       - traffic["users"].failed >= 60
     because: |
-      kube-proxy does not test the pods. It uses the last list that it got from the control plane.
+      kube-proxy does not health-check the pods. It uses the last list that it got from the control plane.

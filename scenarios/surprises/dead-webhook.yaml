@@ -3,15 +3,16 @@ name: dead-webhook
 title: A worker dies, and with it the only pod of an admission webhook
 level: advanced
 lesson: |
-  An admission webhook is a program that the API server asks before it stores an object. This one checks every new pod.
-  It runs in the cluster itself, in a single pod, and its `failurePolicy` is `Fail`: no answer means no.
+  An admission webhook is a program that the API server calls before it stores an object. This one checks every new pod.
+  It runs in the cluster itself, in a single pod, and its `failurePolicy` is `Fail`: if it does not respond, the request
+  is rejected.
 
-  When that pod is lost, no pod can be created in the whole cluster. That includes the replacement of the webhook's own
+  When that pod is lost, no pod can be created in the whole cluster. That includes the replacement for the webhook's own
   pod, so the cluster cannot recover by itself. There are no Pending pods to look at, because they were never stored.
-  The error is in the events of the ReplicaSets: `kubectl get events -A --field-selector reason=FailedCreate`.
+  The error is in the ReplicaSets' events: `kubectl get events -A --field-selector reason=FailedCreate`.
 
-  Webhooks are never asked about changes to their own configuration, so you can always delete or patch that. Afterwards
-  the controllers may still wait for minutes: they double the pause after each failure.
+  Webhooks are never called for changes to their own configuration, so you can always delete or patch that. Afterwards
+  the controllers may still wait for minutes: they double their backoff delay after each failure.
 
   To prevent this, exclude the webhook's own namespace and `kube-system` with a `namespaceSelector`, and run several
   replicas on different nodes.
@@ -122,7 +123,7 @@ steps:
     run: kubectl patch validatingwebhookconfiguration checker --patch-file exclude.yaml
 
 expect:
-  - name: no pod is replaced, not even that of the webhook
+  - name: no pod is replaced, not even the webhook's own
     always: podsOf("policy/checker").on("worker-2").size() == 0 && podsOf("shop").ready().size() == 1
     between: [2m, 8m]
   - name: the webhook returns once its namespace is excluded
@@ -137,7 +138,7 @@ questions:
     ask: worker-1 runs the webhook's only pod and one of the shop's two. Which of them has been replaced seven minutes later?
     choices: [both, only the webhook's pod, only the shop's pod, neither]
     answer: 4
-    shown: no pod is replaced, not even that of the webhook
+    shown: no pod is replaced, not even the webhook's own
     at: 7m
     holds:
       - podsOf("policy/checker").on("worker-2").size() == 1 && podsOf("shop").on("worker-2").size() == 2
@@ -145,4 +146,5 @@ questions:
       - podsOf("policy/checker").on("worker-2").size() == 0 && podsOf("shop").on("worker-2").size() == 2
       - podsOf("policy/checker").on("worker-2").size() == 0 && podsOf("shop").on("worker-2").size() == 1
     because: |
-      The API server must ask the webhook about each new pod, including the webhook's own. No answer comes, so it refuses.
+      The API server must call the webhook for each new pod, including the webhook's own. It gets no response, so it
+      rejects the pod.

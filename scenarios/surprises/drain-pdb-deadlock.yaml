@@ -4,17 +4,17 @@ title: Two workers are drained, one after the other
 level: intermediate
 claims: [C07]
 lesson: |
-  A PodDisruptionBudget, or budget, says how many pods must stay healthy while others are evicted on purpose. Here it is
-  one of two caches.
+  A PodDisruptionBudget (PDB) says how many pods must stay healthy while others are evicted voluntarily. Here it
+  requires one of two cache pods.
 
-  The first drain evicts one cache. Its replacement finds no node: the drained worker is unschedulable until
-  `kubectl uncordon`, and the two caches must not share a machine. From then on only one cache is healthy, the budget
-  allows no eviction, and the second drain tries again every 5 s, forever.
+  The first drain evicts one cache. Its replacement cannot be scheduled: the drained worker is unschedulable until
+  `kubectl uncordon`, and the two caches must not share a machine. From then on only one cache is healthy, the PDB
+  allows no evictions, and the second drain retries every 5 s, forever.
 
   This does not resolve itself, because each side waits for the other. Uncordon the first worker, wait until its cache
   is ready, and the second drain succeeds.
 
-  So finish one worker before you begin with the next, check `kubectl get pdb` before a drain, and give the drain a
+  So finish one worker before you start on the next, check `kubectl get pdb` before a drain, and give the drain a
   `--timeout`.
 duration: 7m
 try: [workers=4]
@@ -66,7 +66,7 @@ steps:
     run: kubectl drain worker-2 --timeout=3m
     exit: 1
     output: Cannot evict pod as it would violate the pod's disruption budget
-  - name: the budget allows no eviction
+  - name: the PDB allows no evictions
     after: 1s
     run: |
       kubectl get pdb
@@ -79,7 +79,7 @@ steps:
       kubectl drain worker-2 --timeout=1m
 
 expect:
-  - name: the evicted cache finds no node
+  - name: the replacement cache cannot be scheduled
     always: podsOf("cache").pending().size() == 1
     between: [31s, 5m]
   - name: so the other one is not evicted
@@ -94,8 +94,8 @@ questions:
   - before: then worker-2
     ask: worker-1 is empty and still cordoned. One of two caches must stay healthy. What does the drain of worker-2 do?
     choices:
-      - it evicts the cache, since there are two and the budget demands only one
-      - it tries again and again, forever
+      - it evicts the cache, since there are two and the PDB requires only one
+      - it keeps retrying forever
       - it waits a minute for the first cache, and then evicts the second one
     answer: 2
     shown: so the other one is not evicted
@@ -105,5 +105,4 @@ questions:
       - podsOf("cache").on("worker-2").size() == 1
       - podsOf("cache").on("worker-2").size() == 0
     because: |
-      The first cache is Pending, because no node is allowed to run it. So only one is healthy, and the budget protects
-      it.
+      The first cache is Pending, because no node is allowed to run it. So only one is healthy, and the PDB protects it.

@@ -1,10 +1,10 @@
 ksim: 1
 name: forced-twice
-title: A machine does not answer, and its database pod is deleted by force
+title: A machine stops responding, and its database pod is force-deleted
 level: advanced
 lesson: |
-  The machine of db-0 does not answer. It looks dead, but only its network cable is unplugged. Its kubelet and its
-  containers keep running.
+  The machine that runs db-0 stops responding. It looks dead, but only its network cable is unplugged. Its kubelet and
+  its containers keep running.
 
   `kubectl delete pod --force` removes the pod from the API without waiting for the machine. The StatefulSet sees that
   db-0 is gone, and creates another one. Now there are two databases that both run as db-0. If both can reach the same
@@ -43,12 +43,12 @@ manifests:
               image: postgres:17
 
 steps:
-  - name: the machine of db-0 loses its network
+  - name: db-0's machine loses its network
     at: 1m
     run: |
       node=$(kubectl get pod db-0 -o jsonpath='{.spec.nodeName}')
       fault isolate $node
-  - name: the administrator takes it for dead, and deletes db-0 by force
+  - name: the administrator assumes it is dead, and force-deletes db-0
     at: 3m
     run: kubectl delete pod db-0 --force
   - name: kubectl shows one db-0
@@ -62,7 +62,7 @@ expect:
   - name: two databases run as db-0
     always: machines.filter(m, machines[m].containers.exists(c, c.pod == "db-0" && c.running)).size() == 2
     between: [3m5s, 5m]
-  - name: kubectl knows only one
+  - name: kubectl lists only one
     always: podsOf("db").size() == 1
     between: [3m5s, 7m]
     steady: true
@@ -72,8 +72,8 @@ expect:
     between: [5m, 6m]
 
 questions:
-  - before: the administrator takes it for dead, and deletes db-0 by force
-    ask: The machine of db-0 has lost its network, but is still running. Now db-0 is deleted by force. How many databases run as db-0 then?
+  - before: the administrator assumes it is dead, and force-deletes db-0
+    ask: db-0's machine has lost its network, but is still running. Now db-0 is force-deleted. How many databases run as db-0 then?
     choices: [none, one, two]
     answer: 3
     shown: two databases run as db-0
@@ -83,5 +83,4 @@ questions:
       - machines.filter(m, machines[m].containers.exists(c, c.pod == "db-0" && c.running)).size() == 1
       - machines.filter(m, machines[m].containers.exists(c, c.pod == "db-0" && c.running)).size() == 2
     because: |
-      The forced deletion only removes the pod from the API. The machine cannot learn about it, and the replacement
-      starts.
+      Force deletion only removes the pod from the API. The machine has no way to find out, and the replacement starts.

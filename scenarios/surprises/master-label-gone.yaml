@@ -7,7 +7,7 @@ lesson: |
   `node-role.kubernetes.io/control-plane` as well. `kubeadm upgrade` to v1.24 removes the old one.
 
   A DaemonSet that selects its nodes by the old label now matches no node. Its pods are deleted without any error: it
-  wants 0 pods and has 0. In many clusters, etcd backups, log collectors and network agents stopped like this.
+  wants 0 pods and has 0. In many clusters, etcd backups, log collectors and network agents stopped this way.
 
   Everything else that uses the old label, or the taint of the same name (removed in v1.25), fails just as quietly: node
   selectors, affinities, tolerations.
@@ -65,10 +65,10 @@ steps:
         "value": {"node-role.kubernetes.io/control-plane": ""}}]'
 
 expect:
-  - name: the upgrade removes the pod of backup
+  - name: the upgrade removes the backup pod
     eventually: podsOf("backup").size() == 0
     between: [1m, 3m30s]
-  - name: there is no error, since no pod is wanted
+  - name: there is no error, since DESIRED is 0
     at: 4m
     that: daemonsets.exists(d, d.metadata.name == "backup" && d.status.desiredNumberScheduled == 0 && d.status.numberReady == 0)
   - name: with the new label it runs again
@@ -85,7 +85,7 @@ questions:
       - it is Pending after the upgrade
       - the upgrade refuses to start
     answer: 2
-    shown: there is no error, since no pod is wanted
+    shown: there is no error, since DESIRED is 0
     at: 3m20s
     holds:
       - podsOf("backup").ready().size() == 1

@@ -3,7 +3,7 @@ name: namespace-stuck
 title: "A namespace is deleted: when does it disappear?"
 level: intermediate
 lesson: |
-  `kubectl delete namespace` deletes everything in it first. One object cannot be removed: it has a finalizer, a mark
+  `kubectl delete namespace` deletes everything in it first. One object cannot be removed: it has a finalizer, a marker
   that says "there is something to clean up first". Here an operator would do that, and then remove the finalizer. But
   the operator has already been uninstalled.
 
@@ -11,8 +11,8 @@ lesson: |
   `kubectl get namespace shop -o yaml` shows the kind and the finalizer under `conditions`.
 
   Find out what has to be cleaned up (a cloud disk, a DNS entry), do that by hand, and then remove the finalizer from
-  the object. Do not remove the finalizer of the namespace, as many guides recommend: then the object stays in etcd, and
-  reappears with the next namespace of this name.
+  the object. Do not remove the namespace's own finalizer, although many guides recommend it: the object would stay in
+  etcd, and reappear in the next namespace with this name.
 
   Before you uninstall an operator, delete its objects.
 duration: 10m
@@ -63,7 +63,7 @@ expect:
   - name: the object is marked for deletion, and stays
     always: configmaps.exists(c, c.metadata.name == "queue" && has(c.metadata.deletionTimestamp))
     between: [45s, 8m]
-  - name: so does the namespace
+  - name: the namespace stays Terminating
     always: namespaces.exists(n, n.metadata.name == "shop" && n.status.phase == "Terminating")
     between: [45s, 8m]
   - name: without the finalizer both disappear
@@ -78,11 +78,12 @@ questions:
       - after about five minutes, when the garbage collector removes it
       - not until somebody changes the object
     answer: 3
-    shown: so does the namespace
+    shown: the namespace stays Terminating
     at: 5m
     holds:
       - '!namespaces.exists(n, n.metadata.name == "shop")'
       - '!namespaces.exists(n, n.metadata.name == "shop")'
       - namespaces.exists(n, n.metadata.name == "shop")
     because: |
-      The object has a finalizer that only the missing operator would remove. Nothing in Kubernetes removes it instead.
+      The object has a finalizer that only the missing operator would remove. Nothing in Kubernetes will remove it for
+      you.

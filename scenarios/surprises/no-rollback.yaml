@@ -4,12 +4,12 @@ title: A rollout misses its deadline
 level: beginner
 lesson: |
   A Deployment has a deadline for its rollouts, `progressDeadlineSeconds`, ten minutes by default and one minute here.
-  When the new pods do not become ready in time, many people expect Kubernetes to return to the old version.
+  When the new pods do not become ready in time, many people expect Kubernetes to roll back to the old version.
 
-  But it only records the failure: the condition Progressing becomes False, with the reason ProgressDeadlineExceeded,
-  and `kubectl rollout status` ends with an error. The broken new pods stay, and keep crashing. Three of the four old
-  pods stay as well, and serve the users: apart from the quarter that `maxUnavailable` allows, a rollout removes an old
-  pod only when a new one is ready.
+  But it only records the failure: the Progressing condition becomes False, with the reason ProgressDeadlineExceeded,
+  and `kubectl rollout status` exits with an error. The broken new pods stay, and keep crashing. Three of the four old
+  pods stay as well, and serve users: apart from the quarter that `maxUnavailable` allows, a rollout removes an old pod
+  only when a new one is ready.
 
   You have to roll back yourself: `kubectl rollout undo deployment shop`. Or let your deployment pipeline run
   `kubectl rollout status`, and roll back when it fails.
@@ -43,7 +43,7 @@ manifests:
                 httpGet: {path: /healthz, port: 80}
 
 steps:
-  - name: a new version is rolled out that cannot start
+  - name: a version that cannot start is rolled out
     at: 1m
     run: |
       kubectl patch deployment shop --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/command",
@@ -59,7 +59,7 @@ steps:
     run: kubectl rollout undo deployment shop 2>/dev/null
 
 expect:
-  - name: three old pods serve the users all the time
+  - name: three old pods serve users throughout
     always: podsOf("shop").ready().filter(p, !has(p.spec.containers[0].command)).size() >= 3
     steady: true
   - name: long after the deadline the broken pods are still there
@@ -71,7 +71,7 @@ expect:
     between: [5m, 5m40s]
 
 questions:
-  - before: a new version is rolled out that cannot start
+  - before: a version that cannot start is rolled out
     ask: A Deployment with a deadline of one minute gets a version that cannot start. What happens when the minute is over?
     choices:
       - nothing changes, but the Deployment reports that the deadline is exceeded
@@ -85,4 +85,4 @@ questions:
       - podsOf("shop").ready().size() == 4
       - podsOf("shop").filter(p, has(p.spec.containers[0].command)).size() == 0
     because: |
-      When the deadline passes, Kubernetes only sets a condition. Nothing in it acts on that.
+      When the deadline passes, Kubernetes only sets a condition. It takes no further action.

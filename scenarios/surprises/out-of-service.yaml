@@ -3,13 +3,14 @@ name: out-of-service
 title: The administrator tells the cluster that a dead machine is really off
 level: intermediate
 lesson: |
-  A dead machine holds two things: a StatefulSet's pod, which stays Terminating, and the pod's disk, which stays
+  A dead machine holds on to two things: a StatefulSet's pod, which stays Terminating, and the pod's disk, which stays
   attached. The cluster does not release them by itself, because the machine might only be unreachable, and still be
   writing.
 
-  If you know that it is off, tell the cluster: `kubectl taint nodes NAME
-  node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. The pods that do not tolerate this taint are deleted by
-  force, and their disks are detached at once. Compare `volume-six-minutes`, where the pod alone is deleted by force.
+  If you know that it is off, tell the cluster:
+  `kubectl taint nodes NAME node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. The pods that do not tolerate
+  this taint are force-deleted, and their disks are detached at once. Compare `volume-six-minutes`, where only the pod
+  is force-deleted.
 
   Cut the machine's power first: if it is still running, the taint can destroy data. And remove the taint when the
   machine is back, because that does not happen automatically. The taint has worked since v1.26.
@@ -48,7 +49,7 @@ manifests:
             resources: {requests: {storage: 10Gi}}
 
 steps:
-  - name: the machine of db-0 loses power
+  - name: db-0's machine loses power
     at: 1m
     run: |
       node=$(kubectl get pod db-0 -o jsonpath='{.spec.nodeName}')
@@ -68,15 +69,15 @@ expect:
     eventually: volumeattachments.all(v, machines[v.spec.nodeName].up)
     again: true
     between: [3m, 3m30s]
-  - name: and db-0 runs elsewhere within a minute
+  - name: db-0 runs elsewhere within a minute
     eventually: podsOf("db").ready().size() == 1
     again: true
     between: [3m, 4m]
 
 questions:
   - before: the administrator tells the cluster that it is off
-    ask: The dead machine gets the taint out-of-service. After how many seconds does db-0 run elsewhere, with its disk?
-    measured: and db-0 runs elsewhere within a minute
+    ask: The dead machine gets the out-of-service taint. After how many seconds does db-0 run elsewhere, with its disk?
+    measured: db-0 runs elsewhere within a minute
     within: 20s
     because: |
-      The taint says that nothing on this machine can still write, so pod and disk are released at once.
+      The taint says that nothing on this machine can still write, so the pod and its disk are released at once.

@@ -9,8 +9,9 @@ lesson: |
   A rollout removes an old pod when a new one is ready. A container without a readiness probe counts as ready as soon as
   it runs. So each new pod is ready for five seconds, long enough for an old one to be removed, and then it crashes.
 
-  Two settings prevent this. A `readinessProbe` shows when the application really answers. `minReadySeconds: 30` in the
-  Deployment lets a new pod count only after it has been ready for that long; the default is 0.
+  Two settings prevent this. A `readinessProbe` shows when the application can really serve requests.
+  `minReadySeconds: 30` in the Deployment makes a new pod count as available only after it has been ready for that long;
+  the default is 0.
 
   If it has already happened, roll back with `kubectl rollout undo deployment shop`.
 duration: 4m
@@ -52,7 +53,7 @@ traffic:
   - {name: users, service: shop, every: 500ms, timeout: 2s, from: worker-1}
 
 steps:
-  - name: a new version is rolled out that crashes after five seconds
+  - name: a version that crashes after five seconds is rolled out
     at: 1m
     run: |
       kubectl patch deployment shop --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/command",
@@ -77,7 +78,7 @@ expect:
     finally: podsOf("shop").ready().filter(p, !has(p.spec.containers[0].command)).size() == 4 && traffic["users"].up && traffic["users"].failed > 50
 
 questions:
-  - before: a new version is rolled out that crashes after five seconds
+  - before: a version that crashes after five seconds is rolled out
     ask: Four pods run without a readiness probe. Now you roll out a version that crashes after five seconds. How many of the old pods survive the rollout?
     choices: [none, all four, "three, because only one may be missing"]
     answer: 1
@@ -88,4 +89,4 @@ questions:
       - podsOf("shop").filter(p, !has(p.spec.containers[0].command)).size() == 4
       - podsOf("shop").filter(p, !has(p.spec.containers[0].command)).size() == 3
     because: |
-      Without a probe a pod is ready as soon as its container runs. So to the rollout, each new pod is a success.
+      Without a probe a pod is ready as soon as its container runs. So the rollout counts each new pod as a success.

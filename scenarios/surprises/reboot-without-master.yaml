@@ -5,11 +5,11 @@ level: intermediate
 claims: [C29, C30]
 lesson: |
   Without a control plane the pods on the workers keep running, and crashed containers are restarted. But this works
-  only as long as the kubelet keeps running, because it has its list of pods in memory.
+  only as long as the kubelet keeps running, because it keeps its list of pods in memory.
 
-  The list does not survive a restart. When a kubelet starts, it asks the API server for its pods, and until that
-  answers, it runs none. So a worker that reboots in the meantime comes back empty. After a power cut of the whole room
-  no application starts before the control plane does.
+  The list does not survive a restart. When a kubelet starts, it asks the API server for its pods, and until it gets a
+  response, it runs none. So a worker that reboots in the meantime comes back empty. After the whole server room loses
+  power, no application starts before the control plane does.
 
   When the control plane is back, the kubelet gets its list and starts the same pods.
 

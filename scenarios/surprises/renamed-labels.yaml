@@ -3,13 +3,14 @@ name: renamed-labels
 title: The shop after a small change
 level: beginner
 lesson: |
-  A Service does not know Deployments. It sends requests to the pods whose labels match its selector. If there are none,
-  requests fail, although all pods are Running and nothing is logged. `kubectl get endpointslices` then shows `<unset>`.
+  A Service knows nothing about Deployments. It sends requests to the pods whose labels match its selector. If there are
+  none, requests fail, although all pods are Running and nothing is logged. `kubectl get endpointslices` then shows
+  `<unset>`.
 
   Change the selector, or the labels in the Deployment's pod template. Do not label the running pods by hand: their
   replacements come from the template, without these labels.
 
-  In real life, check `kubectl get endpointslices` first whenever a Service does not answer although its pods are
+  In real life, check `kubectl get endpointslices` first whenever a Service does not respond although its pods are
   healthy.
 cluster: {workers: 2}
 vary: {label: [shop-web, webshop, store, storefront]}
@@ -40,24 +41,24 @@ steps:
       kubectl rollout status deployment ${label}
   - {name: all pods are healthy, after: 30s, run: 'kubectl get pods,service'}
 expect:
-  - {name: users get no answer, eventually: 'traffic["users"].failed > 0', between: [30s, 35s]}
+  - {name: users get no response, eventually: 'traffic["users"].failed > 0', between: [30s, 35s]}
   - {name: the new pods are ready, eventually: 'podsOf("${label}").ready().size() == 2', between: [30s, 40s]}
-  - {name: and users still get no answer, finally: '!traffic["users"].up'}
+  - {name: users still get no response, finally: '!traffic["users"].up'}
 questions:
   - before: all pods are healthy
-    ask: Both new pods are ready. Do users get answers again?
+    ask: Both new pods are ready. Do users get responses again?
     choices: ["yes, the Service finds them", "yes, after a minute", "no"]
     answer: 3
-    shown: and users still get no answer
+    shown: users still get no response
     at: 1m30s
     holds:
       - traffic["users"].up
       - traffic["users"].up
       - '!traffic["users"].up'
-    because: The Service looks for pods with the label app=shop, and the new ones are called app=${label}.
+    because: The Service looks for pods with the label app=shop, and the new ones are labelled app=${label}.
 task: |
-  Somebody has tidied up the labels of the shop. Its pods are Running, but users get no answer from the Service shop.
-  Repair this for good. The Service has to keep its name.
+  Somebody has tidied up the shop's labels. Its pods are Running, but users get no response from the shop Service. Fix
+  this permanently. The Service has to keep its name.
 timeLimit: 20m
 hints:
   - when: '!traffic["users"].up'
@@ -67,12 +68,12 @@ hints:
   - when: '!traffic["users"].up'
     say: 'The selector of a Service can be changed at any time, with kubectl edit, patch or set selector.'
   - when: 'traffic["users"].up && services.exists(s, s.metadata.name == "shop" && s.spec.selector.app == "shop") && deployments.all(d, d.spec.template.metadata.labels.app != "shop")'
-    say: 'Users get answers again. Will they still, when these pods are replaced by new ones from the template?'
+    say: 'Users get responses again. Will that last when these pods are replaced by new ones from the template?'
 then:
   - {after: 10s, run: kubectl delete pods --all --force --grace-period=0}
 grade:
-  - {name: users get answers in the end, points: 3, finally: 'traffic["users"].up'}
-  - {name: at least two pods answer, points: 1, finally: 'traffic["users"].up && endpointslices.exists(s, s.metadata.name.startsWith("shop-") && s.endpoints.size() >= 2)'}
+  - {name: users get responses in the end, points: 3, finally: 'traffic["users"].up'}
+  - {name: at least two pods respond, points: 1, finally: 'traffic["users"].up && endpointslices.exists(s, s.metadata.name.startsWith("shop-") && s.endpoints.size() >= 2)'}
   - name: a workload replaces these pods
     fatal: true
     finally: >
@@ -84,16 +85,16 @@ solutions:
   - {name: a new Service, run: "kubectl delete service shop\nkubectl expose deployment ${label} --name=shop --port=80"}
   - {name: a new Deployment, run: "kubectl delete deployment ${label}\nkubectl create deployment shop --image=nginx:1.28 --port=80 --replicas=2"}
 wrong:
-  - {name: labels on the pods, run: 'kubectl label pods --all app=shop --overwrite', fails: users get answers in the end}
-  - {name: restarted, run: 'kubectl rollout restart deployment ${label}', fails: users get answers in the end}
-  - name: pods that end after hours
+  - {name: labels on the pods, run: 'kubectl label pods --all app=shop --overwrite', fails: users get responses in the end}
+  - {name: restarted, run: 'kubectl rollout restart deployment ${label}', fails: users get responses in the end}
+  - name: pods that take hours to terminate
     run: |
       for i in 1 2; do
         kubectl run shop-$i --image=nginx:1.28 --labels=app=shop --overrides='{"spec": {"terminationGracePeriodSeconds": 9999,
           "containers": [{"name": "shop", "image": "nginx:1.28", "lifecycle": {"preStop": {"sleep": {"seconds": 9999}}}}]}}'
       done
       sleep 10
-    fails: users get answers in the end
+    fails: users get responses in the end
   - name: a static pod on each worker
     run: |
       kubectl run shop --image=nginx:1.28 --port=80 --labels=app=shop --dry-run=client -o yaml > pod.yaml

@@ -5,16 +5,16 @@ level: advanced
 claims: [C26]
 lesson: |
   An API server keeps a copy of etcd's data in memory, the watch cache, and etcd notifies it of every change. A restore
-  is not such a change: etcd goes back in time, and the copy stays as it was. For a while heartbeats are lost, too,
-  until etcd's revision numbers have caught up with those in the copy.
+  is not such a change: etcd goes back in time, and the cache stays as it was. For a while heartbeats are lost, too,
+  until etcd's revision numbers have caught up with those in the cache.
 
   So kubectl lists a Deployment that no longer exists, and its pod keeps running. Both disappear when the API server
   restarts, perhaps weeks later, when nobody remembers the restore.
 
   To restore etcd, first stop every API server (move `kube-apiserver.yaml` out of `/etc/kubernetes/manifests`). Start
-  them again afterwards, and restart the controller managers, schedulers and kubelets, which have copies of their own.
-  With etcdutl 3.5.10 or later, also add `--bump-revision 1000000000 --mark-compacted` to the restore: then all copies
-  are read again.
+  them again afterwards, and restart the controller managers, schedulers and kubelets, which have caches of their own.
+  With etcdutl 3.5.10 or later, also add `--bump-revision 1000000000 --mark-compacted` to the restore: this makes all of
+  them reload their caches.
 duration: 10m
 
 cluster:
@@ -41,7 +41,7 @@ files:
       export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 
 steps:
-  - name: a snapshot of etcd is saved
+  - name: an etcd snapshot is saved
     at: 30s
     run: |
       . ./etcd.env
@@ -63,7 +63,7 @@ steps:
   - name: one day the API server restarts
     at: 6m
     run: ssh cp-1 'crictl stop $(crictl ps -q --name kube-apiserver)'
-  - name: and the Deployment is gone
+  - name: now the Deployment is gone
     at: 9m
     run: kubectl get deployments; ssh worker-1 crictl ps
     output: No resources found
@@ -88,4 +88,4 @@ questions:
     shown: after the restore the Deployment does not exist, but its pod keeps running
     prints: ['No resources found', 'late +1/1', 'late +0/1', '(?i)error']
     because: |
-      The API server answers from its copy, and etcd has not told it that the Deployment is gone.
+      The API server answers from its watch cache, and etcd has not told it that the Deployment is gone.

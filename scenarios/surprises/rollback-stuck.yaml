@@ -6,8 +6,8 @@ lesson: |
   A StatefulSet updates its pods one by one, from the last to the first, and continues only when the new pod is ready.
   So a bad update breaks one pod, here db-2, and stops. That is good.
 
-  The rollback changes the template back, and does nothing else. The StatefulSet still waits until every pod is ready
-  before it replaces any, and db-2 is not ready. So it waits for the very pod that it should replace.
+  The rollback reverts the template, and does nothing else. The StatefulSet still waits until every pod is ready before
+  it replaces any, and db-2 is not ready. So it waits for the very pod that it should replace.
 
   Delete the broken pod: `kubectl delete pod db-2`. The new one is created from the good template.
 
@@ -42,7 +42,7 @@ manifests:
                 tcpSocket: {port: 5432}
 
 steps:
-  - name: an update with a wrong command breaks db-2
+  - name: an update with a bad command breaks db-2
     at: 1m
     run: |
       kubectl patch statefulset db --type json -p '[{"op": "add", "path": "/spec/template/spec/containers/0/command",

@@ -8,10 +8,10 @@ lesson: |
 
   When a pod is deleted, two things begin at the same time. Its kubelet sends SIGTERM, and the server exits. Meanwhile
   the control plane removes the pod from the Service's endpoints, and the kube-proxy on each node changes its rules. The
-  server is faster. For up to a second, new connections still go to a pod that is gone.
+  server exits first. For up to a second, new connections still go to a pod that is gone.
 
-  `patient` has a `preStop` hook that sleeps for 5 s before SIGTERM. During that time the pod still answers, and by the
-  end of it no more requests arrive.
+  `patient` has a `preStop` hook that sleeps for 5 s before SIGTERM. During that time the pod still responds, and by the
+  end no more requests arrive.
 
   Give every pod behind a Service such a hook: `lifecycle: {preStop: {sleep: {seconds: 5}}}` (since v1.30; before,
   `exec: {command: [sleep, "5"]}`).
@@ -106,8 +106,8 @@ questions:
   - before: both applications get a new version
     ask: Four pods with a readiness probe get a new version, one after another. How many requests are lost?
     choices:
-      - none, since enough pods are ready all the time
-      - some, because a pod ends before every node knows about it
+      - none, since enough pods are always ready
+      - some, because a pod stops before every node knows about it
       - a quarter of all requests, as long as the rollout takes
     answer: 2
     shown: plain loses requests
@@ -117,5 +117,5 @@ questions:
       - traffic["plain"].failed > 0 && traffic["plain"].failed < 125
       - traffic["plain"].failed >= 125
     because: |
-      The server exits at once, and the kube-proxies learn about it up to a second later. Until then they still send it
-      new connections.
+      The server exits at once, and kube-proxy on each node finds out up to a second later. Until then the pod still
+      gets new connections.

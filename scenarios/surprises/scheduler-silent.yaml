@@ -8,7 +8,7 @@ lesson: |
   `0/3 nodes are available`. Here there is no event at all, and that is the clue: the scheduler itself is not running.
 
   The scheduler chooses a node for each new pod. Without it new pods stay Pending, and nothing else looks wrong: the API
-  answers, all nodes are Ready, and pods that already have a node keep running. You may not notice this until a pod has
+  responds, all nodes are Ready, and pods that already have a node keep running. You may not notice this until a pod has
   to be replaced.
 
   To check the scheduler, use `kubectl get pods -n kube-system`, and
@@ -45,16 +45,16 @@ expect:
   - name: all nodes are Ready all the time
     always: nodes.all(n, nodes[n].ready == "True")
     steady: true
-  - name: with the scheduler it starts
+  - name: the pod starts once the scheduler is back
     eventually: podsOf("shop").ready().size() == 1
     between: [3m, 4m]
 
 questions:
   - before: a minute later no event explains it
     ask: A new pod has been Pending for a minute, and kubectl describe shows no events. What is wrong?
-    choices: [no node has enough memory, the image cannot be pulled, the kubelets do not run, the scheduler does not run]
+    choices: [no node has enough memory, the image cannot be pulled, the kubelets are not running, the scheduler is not running]
     answer: 4
-    shown: with the scheduler it starts
+    shown: the pod starts once the scheduler is back
     at: 0s
     holds:
       - events.exists(e, e.reason == "FailedScheduling")

@@ -4,16 +4,16 @@ title: "A machine has been dead for four minutes: what does kubectl say about it
 level: beginner
 claims: [C01]
 lesson: |
-  The STATUS and READY columns of `kubectl get pods` show what the node's kubelet reported last. A dead machine reports
+  The STATUS and READY columns of `kubectl get pods` show what the node's kubelet last reported. A dead machine reports
   nothing, so they stay at `Running` and `1/1`.
 
-  The control plane records elsewhere what it has found out. About 50 s after the last heartbeat it marks the node
-  NotReady, and sets the pod's condition `Ready` to False. Services look at this condition and send the pod no more
-  requests.
+  The control plane records what it knows somewhere else. About 50 s after the last heartbeat it marks the node
+  NotReady, and sets the pod's `Ready` condition to False. Services look at this condition and stop sending requests to
+  the pod.
 
   So check the nodes first, with `kubectl get nodes`; `kubectl get pods -o wide` shows which pods are on a dead one. To
-  see the condition itself, use the command of the last step, or `kubectl describe pod NAME`. An alert that counts the
-  pods in phase Running notices nothing here.
+  see the condition itself, use the command in the last step, or `kubectl describe pod NAME`. An alert that counts the
+  pods in the Running phase notices nothing here.
 duration: 6m
 
 cluster:
@@ -45,7 +45,7 @@ steps:
     after: 1s
     run: kubectl get nodes
     output: worker-1 +NotReady
-  - name: its condition Ready is False
+  - name: its Ready condition is False
     after: 1s
     run: >-
       kubectl get pod shop -o custom-columns='NAME:.metadata.name,PHASE:.status.phase,READY:.status.conditions[?(@.type=="Ready")].status'
@@ -70,4 +70,4 @@ questions:
     shown: kubectl says Running for a pod on a dead machine
     prints: ['1/1 +Running', '0/1 +Running', 'Unknown', 'Terminating']
     because: |
-      Both columns show the last report of the kubelet, and the kubelet of a dead machine cannot correct it.
+      Both columns show the kubelet's last report, and the kubelet on a dead machine cannot correct it.

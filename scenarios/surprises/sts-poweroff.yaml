@@ -7,7 +7,7 @@ lesson: |
   databases that write to the same data would destroy it.
 
   After about six minutes the pod on the dead machine is marked for deletion. A Deployment would now create a
-  replacement. The StatefulSet waits until the old pod is gone, and only the kubelet of its machine can confirm that.
+  replacement. The StatefulSet waits until the old pod is gone, and only the kubelet on its machine can confirm that.
   While the machine is off, the pod stays Terminating, for days if necessary.
 
   You know what the cluster cannot know: the machine is off. Make sure of that (cut its power; a machine that is only
@@ -40,14 +40,14 @@ manifests:
               image: postgres:17
 
 steps:
-  - name: the machine of db-1 loses power
+  - name: db-1's machine loses power
     at: 1m
     run: fault crash $(kubectl get pod db-1 -o jsonpath='{.spec.nodeName}')
   - name: nine minutes later nothing has replaced it
     at: 10m
     run: kubectl get pods -o wide
     output: db-1 .*Terminating
-  - name: the administrator deletes it by force
+  - name: the administrator force-deletes it
     after: 10s
     run: kubectl delete pod db-1 --force
 
@@ -64,8 +64,8 @@ expect:
     between: [10m10s, 10m30s]
 
 questions:
-  - before: the machine of db-1 loses power
-    ask: The machine of db-1, one of three pods of a StatefulSet, is off for good. When does a new db-1 start elsewhere?
+  - before: db-1's machine loses power
+    ask: db-1 is one of a StatefulSet's three pods, and its machine is off for good. When does a new db-1 start elsewhere?
     choices: [after about one minute, after about six minutes, not until somebody intervenes]
     answer: 3
     shown: it stays Terminating, and no other db-1 is created

@@ -4,16 +4,16 @@ title: "v1.18 with --pod-eviction-timeout=2m: when are a dead worker's pods repl
 level: intermediate
 claims: [C06]
 lesson: |
-  Up to v1.12 `--pod-eviction-timeout` of the controller manager decided when the pods of a dead node were replaced.
+  Up to v1.12, the controller manager's `--pod-eviction-timeout` decided when the pods of a dead node were replaced.
   Releases v1.13 to v1.26 still accept the flag, and ignore it without a warning. Since v1.27 the controller manager
-  does not start with it.
+  refuses to start if it is set.
 
-  Today the node gets a taint, and each pod says in `tolerationSeconds` how long it tolerates that taint. If a pod says
-  nothing, the API server adds 300 s when the pod is created.
+  Today the node gets a taint, and each pod's `tolerationSeconds` sets how long it tolerates that taint. If a pod does
+  not set it, the API server adds 300 s when the pod is created.
 
   To change that for all new pods, set `--default-unreachable-toleration-seconds` and
-  `--default-not-ready-toleration-seconds` of the kube-apiserver. To change it for one application, write tolerations
-  into its pod template: see `toleration-seconds`.
+  `--default-not-ready-toleration-seconds` on the kube-apiserver. To change it for one application, add tolerations to
+  its pod template: see `toleration-seconds`.
 duration: 9m
 
 cluster:
@@ -45,7 +45,7 @@ steps:
   - name: worker-1 loses power
     at: 1m
     run: fault crash worker-1
-  - name: the API server has written two tolerations of 300 s into every pod
+  - name: the API server has added two 300 s tolerations to every pod
     at: 4m
     run: kubectl get pods -o custom-columns=NAME:.metadata.name,NODE:.spec.nodeName,TOLERATES:.spec.tolerations[*].tolerationSeconds
 
@@ -70,5 +70,5 @@ questions:
     answer: 4
     shown: its pod is replaced when the 300 s are over
     because: |
-      The flag is accepted and ignored. The node is NotReady after 40 s, and then the pod's own tolerationSeconds count,
-      300 by default.
+      The flag is accepted and ignored. The node is NotReady after 40 s, and then the pod's own tolerationSeconds
+      applies, 300 by default.

@@ -5,13 +5,13 @@ level: intermediate
 claims: [C06]
 lesson: |
   Up to v1.12 the controller manager has one timeout for all pods. It marks a silent node NotReady after
-  `--node-monitor-grace-period`, 40 s then. It deletes the node's pods when `--pod-eviction-timeout` has passed since
-  the last heartbeat: 5 minutes by default, 2 minutes in this cluster. Both waits begin at the same moment, so they do
-  not add up.
+  `--node-monitor-grace-period`, which is 40 s in those releases. It deletes the node's pods when
+  `--pod-eviction-timeout` has passed since the last heartbeat: 5 minutes by default, 2 minutes in this cluster. Both
+  waits begin at the same moment, so they do not add up.
 
   Many courses and books still teach this flag. Since v1.13 it has no effect, unless the newer mechanism is switched
-  off, and v1.27 removed it. Today each pod says how long it tolerates a node that is gone. `ksim run the-dead-flag`
-  shows the same failure with the same flag in v1.18.
+  off, and v1.27 removed it. Today each pod specifies how long it tolerates a node that is gone.
+  `ksim run the-dead-flag` shows the same failure with the same flag in v1.18.
 duration: 5m
 
 cluster:

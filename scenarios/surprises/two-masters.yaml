@@ -8,13 +8,13 @@ lesson: |
   twice as often.
 
   Each control plane node also runs a member of etcd, the cluster's database. For every write, and for every read that
-  must be up to date, etcd needs more than half of its members, the quorum. Of two members that is two. The API server
-  on the remaining node is running, but it cannot do anything without etcd.
+  must be up to date, etcd needs more than half of its members, the quorum. With two members, that means both. The API
+  server on the remaining node is running, but it cannot do anything without etcd.
 
-  With three control plane nodes the quorum is two, and one may die. So have one or three of them, and stay at two only
+  With three control plane nodes the quorum is two, and one may die. So run either one or three, and stay at two only
   for the minutes between the second and the third `kubeadm join`.
 
-  If the dead node will not return, you can continue with a cluster of one: see `two-of-three-lost`.
+  If the dead node will not return, you can continue with a single-member cluster: see `two-of-three-lost`.
 duration: 8m
 try: [controlPlanes=3]
 
@@ -40,7 +40,7 @@ steps:
     run: fault start cp-2
 
 expect:
-  - name: one member of two is no quorum
+  - name: one of two members is not a quorum
     always: '!etcd.quorum'
     between: [1m5s, 4m]
   - name: no write succeeds, although one node is healthy
@@ -66,4 +66,5 @@ questions:
       - '!etcd.quorum && !traffic["writes"].up'
       - etcd.quorum && !traffic["writes"].up
     because: |
-      etcd has one member on each control plane node. Both are needed for a majority of two, and reads need it as well.
+      etcd has one member on each control plane node. With two members, a quorum requires both, and reads need a quorum
+      too.

@@ -4,15 +4,15 @@ title: "Two of three control plane nodes burn down: what can still be saved?"
 level: advanced
 claims: [C44, C50]
 lesson: |
-  With two of three etcd members gone, nothing can be written, and it does not help to wait: the last member can never
-  have a majority of three. Not even `etcdctl member remove` works.
+  With two of three etcd members gone, nothing can be written, and waiting does not help: one member out of three can
+  never form a quorum. Not even `etcdctl member remove` works.
 
-  But this member has the data. `--force-new-cluster` makes it forget the others and continue as a cluster of one. (The
-  very last writes are lost if they had reached only the other two.) Remove the flag again: with it, etcd would forget
-  its members at every start. Then new control plane nodes join as usual.
+  But this member has the data. `--force-new-cluster` makes it forget the others and continue as a single-member
+  cluster. (The very last writes are lost if they had reached only the other two.) Remove the flag afterwards, or etcd
+  would forget its members at every start. Then new control plane nodes join as usual.
 
-  First make sure that the other two will never come back. They are a majority, and would continue as the old cluster
-  beside the new one. And copy `/var/lib/etcd/member/snap/db` before you touch anything.
+  First make sure that the other two will never come back. Together they form a quorum, and would continue as the old
+  cluster alongside the new one. And copy `/var/lib/etcd/member/snap/db` before you touch anything.
 
   Applications are not affected by any of this.
 duration: 12m
@@ -33,13 +33,13 @@ steps:
     run: |
       fault crash cp-2 cp-3
       fault lose-disk cp-2 cp-3
-  - name: the last etcd member is restarted as a cluster of one
+  - name: the last etcd member is restarted as a single-member cluster
     at: 3m
     on: cp-1
     run: |
       cp /var/lib/etcd/member/snap/db /root/
       sed -i 's/^    - etcd$/    - etcd\n    - --force-new-cluster/' /etc/kubernetes/manifests/etcd.yaml
-  - name: the flag is removed again
+  - name: the flag is removed
     when: traffic["writes"].up
     on: admin
     run: |
@@ -62,23 +62,23 @@ expect:
   - name: with one member of three, no write succeeds
     always: '!etcd.quorum && !traffic["writes"].up'
     between: [1m15s, 3m]
-  - name: as a cluster of one, etcd has a quorum again
+  - name: as a single-member cluster, etcd has a quorum again
     eventually: etcd.quorum && etcd.members.size() == 1
     between: [3m, 4m]
-  - name: the new control plane nodes make it three again
+  - name: with the new control plane nodes, etcd has three members again
     eventually: '["cp-1", "cp-2", "cp-3"].all(m, m in etcd.members && etcd.members[m].up && api.ready[m])'
     again: true
     between: [5m, 11m]
 
 questions:
-  - before: the last etcd member is restarted as a cluster of one
+  - before: the last etcd member is restarted as a single-member cluster
     ask: Two of three control plane nodes are gone for good, with their disks. There is no backup. What can still be saved?
     choices:
-      - nothing, because without a majority the data of the last member is useless
+      - nothing, because without a quorum the last member's data is useless
       - everything except perhaps the very last writes
       - only what can be read with kubectl now
     answer: 2
-    shown: the new control plane nodes make it three again
+    shown: with the new control plane nodes, etcd has three members again
     at: 8m
     holds:
       - '!etcd.quorum'

@@ -1,13 +1,13 @@
 ksim: 1
 name: volume-six-minutes
-title: A pod is deleted by force, and its disk is still attached to a dead machine
+title: A pod is force-deleted, and its disk is still attached to a dead machine
 level: intermediate
 lesson: |
   A ReadWriteOnce disk can be attached to only one machine at a time. Before it can be attached to another one, the old
   machine's kubelet has to unmount it. A dead machine cannot do that.
 
   When you delete the dead pod with `--force`, a new db-0 is created within seconds, but its disk is not there yet. The
-  controller that attaches and detaches disks waits six minutes for the unmounting, and then detaches the disk anyway.
+  controller that attaches and detaches disks waits six minutes for the unmount, and then detaches the disk anyway.
   Until then the new pod is ContainerCreating, and `kubectl describe pod` shows `Multi-Attach error`.
 
   The six minutes begin when the old pod is deleted, not when the machine dies. As long as the old pod is Terminating,
@@ -49,10 +49,10 @@ manifests:
             resources: {requests: {storage: 10Gi}}
 
 steps:
-  - name: the machine of db-0 loses power
+  - name: db-0's machine loses power
     at: 1m
     run: fault crash $(kubectl get pod db-0 -o jsonpath='{.spec.nodeName}')
-  - name: the administrator deletes the dead pod by force
+  - name: the administrator force-deletes the dead pod
     at: 3m
     run: kubectl delete pod db-0 --force
   - name: the new pod waits for its disk
@@ -74,10 +74,10 @@ expect:
     between: [8m50s, 10m]
 
 questions:
-  - before: the administrator deletes the dead pod by force
-    ask: The dead machine's pod is deleted by force. After how many minutes does the new one run, with the same disk?
+  - before: the administrator force-deletes the dead pod
+    ask: The dead machine's pod is force-deleted. After how many minutes does the new one run, with the same disk?
     measured: then the new db-0 runs
     within: 45s
     because: |
-      The dead machine cannot unmount the disk. The controller waits six minutes for that before it detaches the disk by
-      force. Within another minute it is attached to the new machine, and the pod starts.
+      The dead machine cannot unmount the disk. The controller waits six minutes for that before it force-detaches the
+      disk. Within another minute it is attached to the new machine, and the pod starts.

@@ -1,13 +1,13 @@
 ksim: 1
 name: course-upgrade
-title: "v1.12 is upgraded to v1.13 with the commands of old course notes"
+title: "v1.12 is upgraded to v1.13 with commands from old course notes"
 level: intermediate
 claims: [C16, C18, C22]
 lesson: |
-  The order in these notes is still right: kubeadm, then the control plane, then its kubelet, and then one worker after
-  the other. Three of their commands need a change, even on v1.12:
+  The order in these notes is still right: kubeadm, then the control plane, then its kubelet, and then one worker at a
+  time. Three of the commands need changes, even on v1.12:
 
-  1. A real apt wants the whole version of a package: `1.13.0-00`, not `1.13.0`.
+  1. The real apt needs the full package version: `1.13.0-00`, not `1.13.0`.
   2. Use `apt-get install`. `apt-get upgrade` also upgrades every other package that is not on hold.
   3. `kubectl drain` needs `--ignore-daemonsets`, because kube-proxy is a DaemonSet.
 
@@ -73,7 +73,7 @@ steps:
     after: 15s
     on: admin
     run: kubectl uncordon worker-1
-  - name: the same is done with worker-2
+  - name: the same is done for worker-2
     after: 15s
     run: |
       kubectl drain worker-2 --ignore-daemonsets > /dev/null
@@ -103,4 +103,4 @@ questions:
       - nodes.all(n, nodes[n].status.nodeInfo.kubeletVersion == "v1.13.0")
       - nodes.filter(n, nodes[n].status.nodeInfo.kubeletVersion == "v1.13.0") == ["cp-1"]
       - nodes.all(n, nodes[n].status.nodeInfo.kubeletVersion == "v1.12.0")
-    because: The VERSION column shows each node's kubelet, and kubeadm does not upgrade kubelets.
+    because: The VERSION column shows each node's kubelet version, and kubeadm does not upgrade kubelets.

@@ -3,17 +3,18 @@ name: expired-certificates
 title: A year after kubeadm init, kubectl suddenly stops working
 level: intermediate
 lesson: |
-  kubeadm makes the certificates of the control plane for one year. (Here that year has only five minutes left.)
-  `kubeadm upgrade` renews them, so this happens to clusters that nobody has upgraded for a year.
+  The control plane certificates that kubeadm issues are valid for one year. (Here that year has only five minutes
+  left.) `kubeadm upgrade` renews them, so this happens to clusters that nobody has upgraded for a year.
 
   `kubeadm certs check-expiration` on a control plane node shows what has expired, and `kubeadm certs renew all` creates
-  new ones. It does not need the API. Then restart the static pods: move their manifests away, wait until they have
-  stopped, and move them back. Do this on every control plane node.
+  new ones. It does not need the API. Then restart the static pods: move their manifests out of the directory, wait
+  until they have stopped, and move them back. Do this on every control plane node.
 
-  Your own kubeconfig contains such a certificate, too. So copy the new `/etc/kubernetes/admin.conf` to every place
-  where the old one was used.
+  Your own kubeconfig contains one of these certificates, too. So copy the new `/etc/kubernetes/admin.conf` to every
+  place where the old one was used.
 
-  The kubelets renew theirs by themselves, as long as they can reach the API. Meanwhile applications keep running.
+  The kubelets renew their own certificates automatically, as long as they can reach the API. Meanwhile applications
+  keep running.
 duration: 14m
 
 cluster: {workers: 2, certificateAge: 8759h54m}
@@ -49,17 +50,17 @@ expect:
     always: leaders("kube-controller-manager").size() == 0
     between: [5m45s, 9m]
     steady: true # the certificates expire without any step
-  - name: the users of the application get answers all the time
+  - name: the application stays available to users
     always: traffic["users"].up
     between: [10s, 9m]
     steady: true
 
 questions:
   - before: the certificates have expired
-    ask: The certificates of the control plane have expired. What do the users of the application notice?
-    choices: [nothing, "no answers, since no connection is trusted any more", no answers after five minutes]
+    ask: The control plane certificates have expired. What do the application's users notice?
+    choices: [nothing, "no responses, since no connection is trusted any more", no responses after five minutes]
     answer: 1
-    shown: the users of the application get answers all the time
+    shown: the application stays available to users
     at: 6m
     holds:
       - traffic["users"].up
@@ -68,12 +69,12 @@ questions:
     because: Their requests go to the containers on the workers, which do not use the cluster's certificates.
 
 task: |
-  kubectl no longer works: look at its message. Repair the control plane, and make kubectl work on this machine again.
-  Users of ${shop} must not notice.
+  kubectl no longer works: read its error message. Repair the control plane, and make kubectl work on this machine
+  again. Users of ${shop} must not notice.
 timeLimit: 30m
 hints:
   - when: 'leaders("kube-controller-manager").size() == 0'
-    say: 'kubeadm certs check-expiration, on cp-1, lists the certificates of the control plane.'
+    say: 'kubeadm certs check-expiration, on cp-1, lists the control plane certificates.'
   - when: 'leaders("kube-controller-manager").size() == 0'
     say: 'kubeadm certs renew all creates new ones. What does the last line of its output ask you to do?'
   - when: 'leaders("kube-controller-manager").size() > 0'
@@ -84,7 +85,7 @@ grade:
     finally: podsOf("${shop}").ready().size() == 4
   - {name: all nodes are Ready, points: 1, finally: 'nodes.all(n, nodes[n].ready == "True")'}
 harm:
-  - {name: the application answers all the time, points: 1, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - {name: the application stays available, points: 1, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
   - {name: more pods are needed, after: 1m30s, on: admin, run: "kubectl scale deployment ${shop} --replicas=4", exit: any}
 
@@ -100,7 +101,7 @@ solutions:
       exit
       scp cp-1:/etc/kubernetes/admin.conf ~/.kube/config
       until kubectl get nodes; do sleep 5; done
-  - name: created again, and the control plane node rebooted
+  - name: recreated, and the control plane node rebooted
     run: |
       ssh cp-1
       cd /etc/kubernetes
@@ -119,7 +120,7 @@ wrong:
       fault reboot cp-1 --for 10s
       sleep 120
     fails: kubectl scales the application from this machine, and the new pods run
-  - name: the certificate of the API server alone
+  - name: only the API server certificate
     run: |
       ssh cp-1 kubeadm certs renew apiserver
       sleep 60

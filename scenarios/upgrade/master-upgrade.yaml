@@ -7,16 +7,16 @@ lesson: |
 
   1. Each minor release has its own package repository. Change v1.35 to v1.36 in
      `/etc/apt/sources.list.d/kubernetes.list`, and run `apt-get update`.
-  2. Upgrade the package `kubeadm`. It is on hold, so that other updates leave it alone: run `apt-mark unhold kubeadm`
+  2. Upgrade the `kubeadm` package. It is on hold, so that other updates leave it alone: run `apt-mark unhold kubeadm`
      first.
   3. `kubeadm upgrade plan`, then `kubeadm upgrade apply v1.36.0`. It replaces etcd, the API server, the controller manager
      and the scheduler.
-  4. Upgrade the package `kubelet`, and restart the kubelet.
+  4. Upgrade the `kubelet` package, and restart the kubelet.
 
-  `kubectl get nodes` shows only the versions of the kubelets. The image of the pod `kube-apiserver-cp-1` shows the
-  release of the API server. No kubelet may be newer than that, so the workers come last.
+  `kubectl get nodes` shows only the kubelet versions. The image of the `kube-apiserver-cp-1` pod shows the API server's
+  version. No kubelet may be newer than that, so the workers come last.
 
-  Meanwhile applications keep running, but lost pods are not replaced: choose a quiet hour.
+  Meanwhile applications keep running, but lost pods are not replaced: choose a quiet time.
 
 cluster: {kubernetes: v1.35, workers: 2}
 manifests:
@@ -55,7 +55,7 @@ expect:
   - name: the API server stays at v1.35
     finally: pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.35.0"))
     steady: true
-  - name: the shop answers all the time
+  - name: the shop stays available
     always: traffic["users"].longestOutage < duration("2s")
     steady: true
 
@@ -74,7 +74,7 @@ questions:
 
 task: |
   Upgrade the control plane node, cp-1, from v1.35.0 to v1.36.0 with kubeadm. The workers stay as they are for now. The
-  shop must answer all the time.
+  shop must stay available throughout.
 timeLimit: 30m
 hints:
   - when: '!pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0")) && !("v1.36.0" in [nodes["cp-1"].status.nodeInfo.kubeletVersion])'
@@ -82,9 +82,9 @@ hints:
   - when: '!pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0"))'
     say: 'On cp-1, change v1.35 to v1.36 in /etc/apt/sources.list.d/kubernetes.list. Then apt-get update, apt-get install kubeadm=1.36.0-1.1, and kubeadm upgrade apply v1.36.0. If the package is refused, apt-mark showhold says why.'
   - when: 'pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0")) && !(nodes["cp-1"].status.nodeInfo.kubeletVersion == "v1.36.0")'
-    say: 'The control plane is v1.36.0 now, but kubectl get nodes still shows v1.35.0 for cp-1. That is its kubelet, a service with a package of its own.'
+    say: 'The control plane is v1.36.0 now, but kubectl get nodes still shows v1.35.0 for cp-1. That is its kubelet, a service with its own package.'
   - when: 'pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0")) && !(nodes["cp-1"].status.nodeInfo.kubeletVersion == "v1.36.0")'
-    say: 'The package kubelet is on hold, as kubeadm was: apt-mark unhold kubelet. After the installation the kubelet has to be restarted.'
+    say: 'The kubelet is on hold, as kubeadm was: apt-mark unhold kubelet. Restart the kubelet after you install it.'
   - when: 'pods.exists(p, p.metadata.name == "kube-apiserver-cp-1" && p.spec.containers[0].image.endsWith(":v1.36.0")) && nodes["cp-1"].status.nodeInfo.kubeletVersion == "v1.36.0" && has(nodes["cp-1"].spec.unschedulable)'
     say: 'Everything on cp-1 is v1.36.0. What does kubectl get nodes show next to Ready?'
 grade:
@@ -94,21 +94,21 @@ grade:
       ["kube-apiserver", "kube-controller-manager", "kube-scheduler"].all(c, machines["cp-1"].releases[c] == "v1.36.0") &&
       configmaps.exists(c, c.metadata.name == "kubeadm-config" && c.data["ClusterConfiguration"].contains("v1.36.0")) &&
       nodes["cp-1"].metadata.annotations["kubeadm"] == "v1.36.0"
-  - name: the kubelet of the control plane node is v1.36.0
+  - name: the control plane node's kubelet is v1.36.0
     points: 3
     finally: nodes["cp-1"].ready == "True" && machines["cp-1"].releases["kubelet"] == "v1.36.0"
-  - name: after a reboot of the new control plane new pods run
+  - name: new pods run after the upgraded control plane reboots
     points: 1
     finally: podsOf("shop").ready().size() >= 4 && machines["cp-1"].releases["kube-apiserver"] == "v1.36.0"
 harm:
-  - {name: the shop answers during the upgrade, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - {name: the shop stays available during the upgrade, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
   - {name: the control plane node is rebooted, after: 30s, run: fault reboot cp-1 --for 10s}
   - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop --replicas=4}
-  - {name: the release of kubeadm is noted, run: "kubectl annotate node cp-1 --overwrite kubeadm=$(ssh cp-1 kubeadm version -o short)"}
+  - {name: the kubeadm version is recorded, run: "kubectl annotate node cp-1 --overwrite kubeadm=$(ssh cp-1 kubeadm version -o short)"}
 
 solutions:
-  - name: as in the manual
+  - name: as in the documentation
     run: |
       ssh cp-1
       sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list
@@ -129,7 +129,7 @@ solutions:
       ssh cp-1 "apt-get install kubeadm=1.36.0-1.1 && kubeadm upgrade apply v1.36.0"
       ssh cp-1 "apt-get install kubelet=1.36.0-1.1 && systemctl restart kubelet"
 wrong:
-  - name: the packages alone
+  - name: only the packages
     run: |
       ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
       ssh cp-1 "apt-get install -y --allow-change-held-packages kubeadm=1.36.0-1.1 kubelet=1.36.0-1.1; systemctl restart kubelet"
@@ -139,16 +139,16 @@ wrong:
     run: |
       ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
       ssh cp-1 "apt-get install -y --allow-change-held-packages kubeadm=1.36.0-1.1 && kubeadm upgrade apply --yes v1.36.0"
-    fails: the kubelet of the control plane node is v1.36.0
-  - name: all nodes are emptied first
+    fails: the control plane node's kubelet is v1.36.0
+  - name: all nodes are drained first
     run: |
       kubectl drain cp-1 worker-1 worker-2 --ignore-daemonsets
       ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
       ssh cp-1 "apt-get install -y --allow-change-held-packages kubeadm=1.36.0-1.1 && kubeadm upgrade apply --yes v1.36.0"
       ssh cp-1 "apt-get install -y --allow-change-held-packages kubelet=1.36.0-1.1 && systemctl restart kubelet"
       kubectl uncordon cp-1 worker-1 worker-2
-    fails: the shop answers during the upgrade
-  - name: pods that have the names of the components
+    fails: the shop stays available during the upgrade
+  - name: pods named after the components
     run: |
       ssh cp-1 "sed -i s/v1.35/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
       ssh cp-1 apt-get install -y --allow-change-held-packages kubeadm=1.36.0-1.1

@@ -5,9 +5,9 @@ level: beginner
 claims: [C15, C16]
 lesson: |
   A version such as v1.34.0 has three parts: major, minor and patch. An upgrade goes from one minor release to the next,
-  and never skips one. Only such upgrades are tested: the format of stored objects, the versions of the API, the flags.
+  and never skips one. Only such upgrades are tested: the format of stored objects, API versions, and flags.
 
-  kubeadm enforces it. Each kubeadm installs its own release, and upgrades only clusters that are at most one release
+  kubeadm enforces this. Each kubeadm installs its own release, and upgrades only clusters that are at most one release
   behind. So upgrade kubeadm itself first, and also one release at a time: install kubeadm v1.35, upgrade to v1.35,
   install kubeadm v1.36, upgrade to v1.36.
 

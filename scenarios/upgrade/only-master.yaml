@@ -5,18 +5,18 @@ level: beginner
 claims: [C17, C18]
 lesson: |
   `kubeadm upgrade apply` replaces etcd, the API server, the controller manager and the scheduler, one after the other.
-  With a single control plane node there is no replacement for them: for a minute or two kubectl gets no answer, and
+  With a single control plane node nothing can take over for them: for a minute or two kubectl gets no response, and
   lost pods are not replaced.
 
   Applications are not affected. Their containers are on the workers, and so are the rules that route requests to them.
-  The kubelet there restarts a crashed container by itself. A new pod needs the control plane: the Job's pod is replaced
-  only when the controller manager is back.
+  The kubelet there restarts a crashed container on its own. A new pod needs the control plane: the Job's pod is
+  replaced only when the controller manager is back.
 
-  `kubeadm upgrade` does not touch the kubelet, which is a service of the machine with its own package.
-  `kubectl get nodes` shows the kubelet's version. So the control plane node looks old until you upgrade that package
-  and restart the kubelet.
+  `kubeadm upgrade` does not touch the kubelet, which is a system service with its own package. `kubectl get nodes`
+  shows the kubelet's version. So the control plane node looks old until you upgrade that package and restart the
+  kubelet.
 
-  In real life: drain the node before you upgrade its kubelet, and announce a time without deployments.
+  In real life: drain the node before you upgrade its kubelet, and announce a deployment freeze.
 try: [controlPlanes=3]
 cluster:
   kubernetes: v1.35
@@ -91,7 +91,7 @@ steps:
       apt-get install -y kubeadm=1.36.0-1.1 > /dev/null
       kubeadm upgrade apply --yes v1.36.0 | grep -e 'upgraded successfully' -e SUCCESS
     background: true
-  - name: kubectl gets no answer
+  - name: kubectl gets no response
     when: '!api.ready["cp-1"]'
     on: admin
     run: kubectl get nodes --request-timeout=5s
@@ -114,7 +114,7 @@ steps:
     run: kubectl get nodes
 
 expect:
-  - name: no request of the users fails
+  - name: no user request fails
     always: traffic["users"].failed == 0
     steady: true
   - name: the API is unavailable for a minute or two
@@ -135,10 +135,10 @@ expect:
 
 questions:
   - before: kubeadm upgrades the control plane
-    ask: The only control plane node is upgraded now. What do the users of the application notice?
-    choices: [nothing, a minute without answers, a few failed requests]
+    ask: The only control plane node is upgraded now. What do the application's users notice?
+    choices: [nothing, a one-minute outage, a few failed requests]
     answer: 1
-    shown: no request of the users fails
+    shown: no user request fails
     at: 4m
     holds:
       - traffic["users"].failed == 0
@@ -146,7 +146,7 @@ questions:
       - traffic["users"].failed > 0
     because: Their requests go from worker to worker. They do not pass through the control plane.
   - before: two containers crash
-    ask: The container of a Job crashes while no controller is running. The Job allows another attempt. When does its new pod appear?
+    ask: A Job's container crashes while no controller is running. The Job allows another attempt. When does its new pod appear?
     choices: [at once, when the control plane is back, never]
     answer: 2
     shown: the Job's pod is replaced when the controllers are back

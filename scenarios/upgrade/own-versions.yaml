@@ -8,12 +8,12 @@ lesson: |
   own releases and version numbers. Each Kubernetes release is tested with one version of each, and kubeadm knows which.
 
   `kubeadm config images list` prints the images that belong to a release. `kubeadm upgrade plan` shows what would
-  change, and `kubeadm upgrade apply` upgrades all of it. You do not have to choose versions.
+  change, and `kubeadm upgrade apply` upgrades everything. You do not have to choose versions.
 
   If you have installed etcd yourself, as a service or on separate machines, kubeadm leaves it alone. Then read the
-  release notes of Kubernetes, and upgrade etcd by hand.
+  Kubernetes release notes, and upgrade etcd by hand.
 
-  In real life: save a snapshot of etcd first. Once etcd has run as 3.6, there is no simple way back to 3.5.
+  In real life: take an etcd snapshot first. Once etcd has run as 3.6, there is no simple way back to 3.5.
 
 cluster:
   kubernetes: v1.33
@@ -34,7 +34,7 @@ steps:
       apt-get update > /dev/null
       apt-get install -y kubeadm=1.34.0-1.1 > /dev/null
       kubeadm config images list
-  - name: kubeadm upgrades all of it
+  - name: kubeadm upgrades everything
     at: 1m
     on: cp-1
     run: kubeadm upgrade apply --yes v1.34.0 | grep -e upgraded -e Applied -e SUCCESS
@@ -54,7 +54,7 @@ expect:
     finally: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.34.0")) && podsOf("kube-system/kube-proxy").all(p, p.spec.containers[0].image.endsWith(":v1.34.0"))
 
 questions:
-  - before: kubeadm upgrades all of it
+  - before: kubeadm upgrades everything
     ask: kubeadm upgrades Kubernetes from v1.33 to v1.34. What happens to etcd?
     choices: [it stays as it is, it becomes v1.34 as well, it is upgraded to the etcd release that belongs to v1.34]
     answer: 3

@@ -4,13 +4,13 @@ title: Three control plane nodes are upgraded, one after the other
 level: intermediate
 claims: [C23]
 lesson: |
-  `kubeadm upgrade apply` upgrades the first control plane node and the settings of the whole cluster.
-  `kubeadm upgrade node` upgrades the others. While one node is upgraded, the other two keep etcd's majority and answer
-  requests.
+  `kubeadm upgrade apply` upgrades the first control plane node and the cluster-wide configuration.
+  `kubeadm upgrade node` upgrades the others. While one node is being upgraded, the other two maintain etcd's quorum and
+  serve requests.
 
   "No downtime" does not mean that no request fails. The load balancer keeps sending requests to the node that is being
-  upgraded until three health checks have failed. Those requests hang for about 10 s. A second attempt gets an answer
-  from another node.
+  upgraded until three health checks have failed. Those requests hang for about 10 s. A retry gets a response from
+  another node.
 
   A worker whose kubelet is connected to that node may be NotReady for a moment, because its heartbeats are lost. Its
   pods tolerate that for 300 s, so none is replaced.
@@ -39,7 +39,7 @@ steps:
       apt-get update > /dev/null
       apt-get install -y kubeadm=1.36.0-1.1 > /dev/null
       kubeadm upgrade apply --yes v1.36.0 | grep SUCCESS
-  - name: the second follows
+  - name: the second is upgraded
     after: 10s
     on: cp-2
     run: |
@@ -64,12 +64,12 @@ expect:
   - name: no outage is longer than 3 s
     always: traffic["reads"].longestOutage < duration("3s") && traffic["writes"].longestOutage < duration("3s")
     steady: true
-  - name: etcd never loses its majority
+  - name: etcd never loses quorum
     always: etcd.quorum
     steady: true
-  - name: yet some requests fail
+  - name: some requests still fail
     finally: traffic["reads"].failed + traffic["writes"].failed > 10
-  - name: the load balancer has two API servers left while one changes
+  - name: two API servers stay available while one is upgraded
     eventually: '!api.ready["cp-1"] && api.ready["cp-2"] && api.ready["cp-3"]'
     between: [50s, 1m15s]
   - name: in the end all three are v1.36
@@ -77,8 +77,8 @@ expect:
 
 questions:
   - before: the first control plane node is upgraded
-    ask: Three control plane nodes behind a load balancer are upgraded, one after the other. What do programs that use the API notice?
-    choices: [nothing at all, "a few requests fail, but the next attempt succeeds", an outage of about a minute for each control plane node]
+    ask: Three control plane nodes behind a load balancer are upgraded, one after the other. What do API clients notice?
+    choices: [nothing at all, "a few requests fail, but a retry succeeds", an outage of about a minute for each control plane node]
     answer: 2
     shown: no outage is longer than 3 s
     at: 8m
@@ -86,4 +86,4 @@ questions:
       - traffic["writes"].failed == 0
       - traffic["writes"].failed > 0 && traffic["writes"].longestOutage < duration("3s")
       - traffic["writes"].longestOutage > duration("30s")
-    because: The load balancer needs a few seconds to notice that a node does not answer. Only requests that it sends there fail.
+    because: The load balancer needs a few seconds to notice that a node is not responding. Only requests that it sends there fail.

@@ -6,16 +6,16 @@ claims: [C12, C14, C15]
 lesson: |
   Kubernetes publishes three minor releases a year. Each gets fixes for about 14 months, so the newest three are
   supported, and a fourth for a few more weeks. A cluster does not stop when support for its release ends: v1.33 works
-  as before. But new security holes stay open.
+  as before. But new vulnerabilities go unpatched.
 
   The control plane has to go through the releases in between: v1.34, v1.35, and then v1.36.
 
   The workers do not. A kubelet may be three minor releases older than the API server (two before v1.28), so it can
-  wait. Then each worker is drained, which replaces its pods on other nodes, and set up again with v1.36. It cannot be
+  wait. Then each worker is drained, which replaces its pods on other nodes, and rebuilt with v1.36. It cannot be
   upgraded in place, because `kubeadm upgrade node` must not skip a release either.
 
   In real life it is enough to upgrade the workers once a year. Do it before the control plane's fourth upgrade, because
-  kubeadm refuses that while a kubelet is too old.
+  kubeadm refuses to upgrade while a kubelet is too old.
 
 cluster:
   kubernetes: v1.33
@@ -86,7 +86,7 @@ steps:
       apt-get update > /dev/null
       apt-get install -y kubectl=1.36.0-1.1 > /dev/null
       kubectl get nodes
-  - name: each worker is set up again with v1.36
+  - name: each worker is rebuilt with v1.36
     after: 10s
     run: |
       for node in worker-1 worker-2; do
@@ -97,7 +97,7 @@ steps:
         ssh $node $(ssh cp-1 kubeadm token create --print-join-command) > /dev/null
         kubectl wait --for=condition=Ready node/$node
       done
-  - name: the kubelet of cp-1 follows
+  - name: cp-1's kubelet is upgraded too
     on: cp-1
     run: |
       apt-get install -y kubelet=1.36.0-1.1 > /dev/null
@@ -117,7 +117,7 @@ expect:
   - name: then it is v1.35
     at: 11m
     that: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.35.0"))
-  - name: with an API server of v1.36, workers of v1.33 are Ready
+  - name: v1.33 workers are Ready with a v1.36 API server
     at: 16m
     that: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.36.0")) && ["worker-1", "worker-2"].all(n, nodes[n].ready == "True" && nodes[n].status.nodeInfo.kubeletVersion == "v1.33.0")
   - name: until then no pod has to leave its worker
@@ -129,14 +129,14 @@ expect:
 
 questions:
   - before: the old release still works
-    ask: v1.33 gets no more fixes. What does such a cluster do with your next change?
+    ask: v1.33 no longer gets fixes. What does a v1.33 cluster do with your next change?
     choices: [it refuses it, it warns you, it does what you ask]
     answer: 3
     shown: the old release still creates pods
     prints: ['(?i)error', '(?i)warning', '^deployment.apps/web scaled$']
     because: Support means that the project publishes fixes. The cluster itself does not know whether it is supported.
   - before: the workers are still v1.33
-    ask: The control plane is v1.36 now, and the kubelets are v1.33. How many times does each worker have to be set up again?
+    ask: The control plane is v1.36 now, and the kubelets are v1.33. How many times does each worker have to be rebuilt?
     choices: [once, three times]
     answer: 1
     shown: in the end the workers are v1.36

@@ -1,11 +1,11 @@
 ksim: 1
 name: version-skew
-title: The kubelets of a cluster have different releases
+title: The kubelets in a cluster run different versions
 level: intermediate
 claims: [C12]
 lesson: |
-  During an upgrade, components of different releases work together. Kubernetes supports this within limits, the version
-  skew policy. Counted in minor releases:
+  During an upgrade, components from different releases run together. Kubernetes supports this within the limits of its
+  version skew policy. Counted in minor releases:
 
   - nothing is newer than the API server, except kubectl;
   - the controller manager and the scheduler may be one older;
@@ -46,7 +46,7 @@ steps:
     at: 1m
     on: admin
     run: kubectl get nodes
-  - name: an old kubectl warns about itself
+  - name: an old kubectl warns about version skew
     after: 5s
     run: |
       sed -i s/v1.35/v1.33/ /etc/apt/sources.list.d/kubernetes.list
@@ -64,7 +64,7 @@ steps:
       kubeadm upgrade apply --yes v1.36.0 > /dev/null
     exit: 1
     output: There are kubelets in this cluster that are too old
-  - name: worker-2 gets a kubelet of v1.35
+  - name: worker-2 gets a v1.35 kubelet
     at: 2m
     on: worker-2
     run: |
@@ -85,7 +85,7 @@ expect:
   - name: the node whose kubelet is too new is Ready
     at: 1m20s
     that: nodes["worker-1"].ready == "True" && nodes["worker-1"].status.nodeInfo.kubeletVersion == "v1.36.0"
-  - name: so is the node that is three releases behind
+  - name: the node that is three releases behind is Ready too
     at: 1m20s
     that: nodes["worker-2"].ready == "True" && nodes["worker-2"].status.nodeInfo.kubeletVersion == "v1.32.0"
   - name: for a while the API server is newer than the controller manager

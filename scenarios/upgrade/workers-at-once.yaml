@@ -6,10 +6,10 @@ claims: [C19]
 lesson: |
   The quickest way to upgrade the workers is all at once. `kubectl drain` evicts the pods of a node: it deletes them,
   and their controller creates new ones. It also cordons the nodes, so that they get no new pods. When all workers are
-  cordoned, the new pods have no place to go. They stay Pending, and the application is down.
+  cordoned, the new pods have nowhere to go. They stay Pending, and the application is down.
 
-  The outage lasts until the first worker takes pods again, after `kubectl uncordon`. Here that takes a minute. It can
-  take much longer: packages may download slowly, a machine may not boot, large images have to be pulled again.
+  The outage lasts until the first worker accepts pods again, after `kubectl uncordon`. Here that takes a minute. It can
+  take much longer: packages may download slowly, a machine may not boot, and large images have to be pulled again.
 
   In real life: do this only in an announced maintenance window, or on a test cluster. The scenarios
   `workers-one-by-one` and `workers-replaced` show better ways.
@@ -72,20 +72,20 @@ steps:
         ssh $node "apt-get install -y kubeadm=1.36.0-1.1 > /dev/null; kubeadm upgrade node > /dev/null"
         ssh $node "apt-get install -y kubelet=1.36.0-1.1 > /dev/null; systemctl restart kubelet"
       done
-  - name: the workers take pods again
+  - name: the workers are uncordoned
     after: 15s
     run: |
       kubectl uncordon worker-1 worker-2 worker-3
       kubectl get nodes
 
 expect:
-  - name: the new pods find no node
+  - name: the new pods cannot be scheduled
     eventually: podsOf("web").pending().size() == 3
     between: [5m, 5m15s]
   - name: the application is down
     always: '!traffic["users"].up'
     between: [5m15s, 5m45s]
-  - name: the application answers again
+  - name: the application responds again
     eventually: traffic["users"].up
     again: true
     between: [5m55s, 6m15s]
@@ -97,7 +97,7 @@ questions:
     ask: All three workers are drained at once. Where do their pods go?
     choices: [to the control plane node, back to the workers, "nowhere: they stay Pending"]
     answer: 3
-    shown: the new pods find no node
+    shown: the new pods cannot be scheduled
     at: 20s
     holds:
       - podsOf("web").on("cp-1").size() == 3

@@ -7,12 +7,12 @@ lesson: |
   Workers are usually upgraded one at a time. For each of them:
 
   1. `kubectl drain` empties the node: its pods are deleted, and new ones are created on other nodes.
-  2. `kubeadm upgrade node` brings the node's settings up to date, with the new kubeadm.
-  3. The kubelet's package is upgraded, and the kubelet is restarted.
-  4. `kubectl uncordon` lets the node take pods again.
+  2. `kubeadm upgrade node` updates the node's configuration, using the new kubeadm.
+  3. The kubelet package is upgraded, and the kubelet is restarted.
+  4. `kubectl uncordon` lets the node accept pods again.
 
-  Users notice nothing if the application has pods on several nodes. A pod should also keep answering for a few seconds
-  after its deletion (here with `preStop`), because requests still arrive until every kube-proxy has removed it.
+  Users notice nothing if the application has pods on several nodes. A pod should also keep serving for a few seconds
+  after it is deleted (here with `preStop`), because requests still arrive until every kube-proxy has removed it.
 
   In the end the last worker is empty, because Kubernetes does not move running pods back. `kubectl rollout restart`
   spreads them again.
@@ -81,7 +81,7 @@ steps:
       kubeadm upgrade node > /dev/null
       apt-get install -y kubelet=1.36.0-1.1 > /dev/null
       systemctl restart kubelet
-  - name: worker-1 takes pods again
+  - name: worker-1 is uncordoned
     after: 15s
     on: admin
     run: |
@@ -103,7 +103,7 @@ steps:
     run: kubectl get pods -o wide
 
 expect:
-  - name: no request of the users fails
+  - name: no user request fails
     always: traffic["users"].failed == 0
     steady: true
   - name: worker-1 is empty while it is upgraded

@@ -5,11 +5,11 @@ level: intermediate
 claims: [C21]
 lesson: |
   Instead of upgrading a worker you can replace it. A new machine gets the new packages and joins the cluster. Then the
-  old one is drained, and removed with `kubectl delete node`. Most clouds upgrade like this, because there it takes only
-  one command to get a new machine.
+  old one is drained, and removed with `kubectl delete node`. Most cloud providers upgrade this way, because a new
+  machine there is only one command away.
 
-  This has advantages. The capacity never shrinks. Nothing is left over from old releases. If the new machine does not
-  work, the old one is still there.
+  This has advantages. Capacity never shrinks. Nothing is left over from old releases. If the new machine does not work,
+  the old one is still there.
 
   `kubeadm token create --print-join-command` prints the command for the new machine. The token in it is valid for 24 hours.
 
@@ -88,7 +88,7 @@ steps:
       kubectl get nodes
 
 expect:
-  - name: no request of the users fails
+  - name: no user request fails
     always: traffic["users"].failed == 0
     steady: true
   - name: the new worker joins with v1.36
@@ -100,7 +100,7 @@ expect:
   - name: until the drain, the old worker keeps its pods
     always: podsOf("web").on("worker-1").ready().size() == 2
     between: [1m, 5m25s]
-  - name: in the end the new worker has all pods
+  - name: in the end the new worker has all the pods
     finally: podsOf("web").on("worker-2").ready().size() == 2
   - name: the old worker is no longer listed
     finally: '!nodes.exists(n, n == "worker-1")'

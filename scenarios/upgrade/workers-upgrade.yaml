@@ -7,12 +7,12 @@ lesson: |
   down in between. So give it a second pod before the drain, with `kubectl scale`, and wait with
   `kubectl rollout status`.
 
-  `kubectl rollout restart` on a cordoned node does the same without a second replica: a Deployment starts the new pod
-  before it stops the old one.
+  Cordoning the node and running `kubectl rollout restart` does the same without a second replica: a Deployment starts
+  the new pod before it stops the old one.
 
-  Then take the workers one by one: drain the node, switch it to the package repository of the new release, run
-  `kubeadm upgrade node` with the new kubeadm, upgrade the package `kubelet`, restart the kubelet, and uncordon the node.
-  Wait until the pods are ready again before you begin with the next one.
+  Then take the workers one by one: drain the node, switch it to the new release's package repository, run
+  `kubeadm upgrade node` with the new kubeadm, upgrade the `kubelet` package, restart the kubelet, and uncordon the
+  node. Wait until the pods are ready again before you start on the next one.
 
   A PodDisruptionBudget with `minAvailable: 1` protects the application from every drain: with one pod the drain waits,
   and with two it evicts one at a time.
@@ -70,7 +70,7 @@ expect:
   - name: the shop is down while the new pod starts
     always: '!traffic["users"].up'
     between: [4m8s, 4m15s]
-  - name: users do not notice the upgrade of the control plane
+  - name: users do not notice the control plane upgrade
     always: traffic["users"].up
     between: [10s, 4m]
     steady: true
@@ -78,7 +78,7 @@ expect:
 questions:
   - before: a colleague drains the worker where the shop runs
     ask: The shop has one pod, which takes 15 seconds to start. Its worker is drained. What do the users notice?
-    choices: [nothing, no answer for about 10 seconds, no answer until the worker is uncordoned]
+    choices: [nothing, an outage of about 10 seconds, an outage until the worker is uncordoned]
     answer: 2
     shown: the shop is down while the new pod starts
     at: 50s
@@ -90,7 +90,7 @@ questions:
 
 task: |
   The control plane node is v1.36.0. Upgrade the three workers to the same release, including their kubelets. Users must
-  not notice: ${shop} has to answer all the time.
+  not notice: ${shop} must stay available throughout.
 timeLimit: 45m
 hints:
   - when: 'podsOf("${shop}").size() == 1 && nodes.exists(n, n.startsWith("worker") && nodes[n].status.nodeInfo.kubeletVersion != "v1.36.0")'
@@ -107,16 +107,16 @@ grade:
     finally: |
       ["worker-1", "worker-2", "worker-3"].all(n, nodes[n].ready == "True" &&
         machines[n].releases["kubelet"] == "v1.36.0" && nodes[n].metadata.annotations["kubeadm"] == "v1.36.0")
-  - name: all workers take pods
+  - name: all workers accept pods
     points: 2
     finally: |
       podsOf("${shop}").ready().size() >= 6 &&
       ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0")
 harm:
-  - {name: the application answers all the time, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - {name: the application stays available, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
-  - {name: many users come, after: 10s, run: "kubectl scale deployment ${shop} --replicas=6"}
-  - name: the releases of kubeadm are noted
+  - {name: traffic increases, after: 10s, run: "kubectl scale deployment ${shop} --replicas=6"}
+  - name: the kubeadm versions are recorded
     run: |
       for node in worker-1 worker-2 worker-3; do
         kubectl annotate node $node --overwrite kubeadm=$(ssh $node kubeadm version -o short)
@@ -155,7 +155,7 @@ wrong:
         ssh $node "apt-get install -y kubeadm=1.36.0-1.1 && kubeadm upgrade node && apt-get install -y kubelet=1.36.0-1.1 && systemctl restart kubelet"
         kubectl uncordon $node
       done
-    fails: the application answers all the time
+    fails: the application stays available
   - name: all workers at once
     run: |
       kubectl scale deployment ${shop} --replicas=3
@@ -166,7 +166,7 @@ wrong:
         ssh $node "apt-get install -y kubeadm=1.36.0-1.1 && kubeadm upgrade node && apt-get install -y kubelet=1.36.0-1.1 && systemctl restart kubelet"
       done
       kubectl uncordon worker-1 worker-2 worker-3
-    fails: the application answers all the time
+    fails: the application stays available
   - name: the kubelets are forgotten
     run: |
       kubectl scale deployment ${shop} --replicas=2
