@@ -1,18 +1,18 @@
 ksim: 1
 name: cluster-id-mismatch
-title: One of three etcd members is forgotten in a restore
+title: One of three etcd members is left out of a restore
 level: advanced
 claims: [C27]
 lesson: |
-  A restore does not change the old etcd cluster. It creates a new one with its own cluster ID, which is calculated from
-  the members and from `--initial-cluster-token`. Members of different clusters ignore each other:
-  `request cluster ID mismatch`. So a member with old data cannot join the new cluster by accident.
+  A restore does not modify the old etcd cluster. It creates a new one with its own cluster ID, which is derived from
+  the members and from `--initial-cluster-token`. Members of different clusters ignore each other and log
+  `request cluster ID mismatch`, so a member with old data cannot join the new cluster by accident.
 
-  It can still do harm. etcd-3 is reachable, but it has no majority. The API server knows three addresses, and the
-  requests that it sends to etcd-3 hang. Even the controller manager loses its lock now and then.
+  It can still do harm, though. etcd-3 is reachable, but it has no quorum. The API server has all three endpoints, and
+  the requests it sends to etcd-3 hang. From time to time, the controller manager even loses its leader election Lease.
 
-  In real life: stop all members before you restore, and restore every one of them. Use a new token each time. With the
-  old token the ID can be the same as before, and then the old member can join.
+  In real life, stop all members before you restore, and restore every one of them. Use a new token each time. With the
+  old token, the cluster ID may stay the same, and then the old member can join.
 try: [renewDeadline=20s]
 
 cluster:
@@ -46,7 +46,7 @@ steps:
       export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
       etcdctl --endpoints=https://127.0.0.1:2379 snapshot save snapshot.db
     output: Snapshot saved
-  - name: etcd-1 and etcd-2 are restored, etcd-3 is forgotten
+  - name: etcd-1 and etcd-2 are restored, but etcd-3 is left out
     at: 1m
     on: admin
     run: |
@@ -58,7 +58,7 @@ steps:
       done
       wait
       ssh cp-1 systemctl start kube-apiserver
-  - name: the log of etcd-3 names two clusters
+  - name: etcd-3 logs two different cluster IDs
     at: 2m
     run: |
       ssh etcd-3 journalctl -u etcd -o cat | grep 'cluster ID mismatch' | tail -1 |
@@ -71,17 +71,17 @@ steps:
       ssh etcd-3 bash restore.sh
 
 expect:
-  - name: etcd-1 and etcd-2 are a cluster and work
+  - name: etcd-1 and etcd-2 form a working cluster
     always: etcd.quorum && etcd.members["etcd-1"].up && etcd.members["etcd-2"].up
     between: [1m15s, 4m]
     steady: true
   - name: etcd-3 is running, but does not belong to it
     always: '"etcd" in machines["etcd-3"].processes && !etcd.members["etcd-3"].up'
     between: [1m15s, 4m]
-  - name: meanwhile some requests fail
+  - name: meanwhile, some requests fail
     at: 4m
     that: traffic["reads"].failed > 30
-  - name: after its own restore etcd-3 joins
+  - name: etcd-3 joins once it has been restored too
     eventually: etcd.members["etcd-3"].up
     again: true
     between: [4m, 4m20s]
@@ -91,9 +91,9 @@ expect:
     steady: true
 
 questions:
-  - before: etcd-1 and etcd-2 are restored, etcd-3 is forgotten
+  - before: etcd-1 and etcd-2 are restored, but etcd-3 is left out
     ask: Two of three etcd members are restored from a snapshot. The third keeps running with the newer data. What happens?
-    choices: [the third brings the newer data back, the third takes over the restored data, the third is ignored]
+    choices: [the third brings back the newer data, the third adopts the restored data, the third is ignored]
     answer: 3
     shown: etcd-3 is running, but does not belong to it
     at: 2m
@@ -101,4 +101,4 @@ questions:
       - etcd.leader == "etcd-3"
       - etcd.members["etcd-3"].up
       - etcd.quorum && !etcd.members["etcd-3"].up
-    because: A restore creates a new cluster with its own ID. Members with another ID are ignored.
+    because: A restore creates a new cluster with its own ID. Members with a different ID are ignored.

@@ -1,6 +1,6 @@
 ksim: 1
 name: course-backup
-title: "v1.13 is backed up with the commands of old course notes"
+title: Backing up v1.13 with commands from old course notes
 level: intermediate
 claims: [C24, C25, C28]
 lesson: |
@@ -8,11 +8,11 @@ lesson: |
   Secrets, namespaces, volumes or RBAC rules. A snapshot of etcd contains every object.
 
   `etcdctl snapshot save` needs etcd's CA certificate, a client certificate and its key. Their paths depend on how the
-  cluster was installed, so read them from etcd's own flags. The notes' example ends with a full stop, which becomes a
-  part of the file's name.
+  cluster was installed, so look them up in etcd's flags. The example in the notes ends with a full stop, which becomes
+  part of the file name.
 
-  Today you can leave out `ETCDCTL_API=3`, and you must leave out the brackets around 127.0.0.1.
-  `ksim run course-restore` continues with the restore.
+  Today you can omit `ETCDCTL_API=3`, and you must omit the brackets around 127.0.0.1. `ksim run course-restore`
+  continues with the restore.
 duration: 3m30s
 
 cluster:
@@ -82,7 +82,7 @@ steps:
     at: 1m30s
     on: cp-1
     run: kubectl delete deployment/shop configmap/settings
-  - name: the objects in all-resources.yaml are created again
+  - name: the objects in all-resources.yaml are recreated
     at: 2m30s
     on: cp-1
     run: kubectl create -f all-resources.yaml 2> /dev/null | grep -e deployment -e configmap
@@ -96,8 +96,8 @@ expect:
     that: deployments.exists(d, d.metadata.name == "shop") && !configmaps.exists(c, c.metadata.name == "settings")
 
 questions:
-  - before: the objects in all-resources.yaml are created again
-    ask: The file was written by kubectl get all. Which of the two deleted objects does it bring back?
+  - before: the objects in all-resources.yaml are recreated
+    ask: The file contains the output of kubectl get all. Which of the two deleted objects does it bring back?
     choices: [both, only the Deployment, neither]
     answer: 2
     shown: the file brings back the Deployment, but not the ConfigMap
@@ -106,4 +106,4 @@ questions:
       - deployments.exists(d, d.metadata.name == "shop") && configmaps.exists(c, c.metadata.name == "settings")
       - deployments.exists(d, d.metadata.name == "shop") && !configmaps.exists(c, c.metadata.name == "settings")
       - '!deployments.exists(d, d.metadata.name == "shop")'
-    because: '"all" is a short list of kinds, and ConfigMaps are not on it. Only the snapshot of etcd has this one.'
+    because: "\"all\" covers only a few resource types, and ConfigMaps are not among them. Only the etcd snapshot has the ConfigMap."

@@ -1,20 +1,19 @@
 ksim: 1
 name: course-restore
-title: "etcd of v1.13 is restored with the commands of old course notes"
+title: Restoring etcd on v1.13 with commands from old course notes
 level: intermediate
 claims: [C25, C26]
 lesson: |
-  The notes assume a control plane that runs as systemd units, and so does this scenario. Their order is right: stop the
-  API server, restore the snapshot into a new directory, point etcd at it, and start the API server again.
+  The notes assume that the control plane runs as systemd units, and so does this scenario. They get the order right:
+  stop the API server, restore the snapshot into a new directory, point etcd at it, and start the API server again.
 
-  Some of their commands need a change. The restore is a command of `etcdctl`, not of `etcd`. `--initial-cluster` takes
+  Some of the commands need fixing. Restore is a subcommand of `etcdctl`, not `etcd`. `--initial-cluster` takes
   NAME=URL, and needs a matching `--name` and `--initial-advertise-peer-urls`. The unit is called `kube-apiserver`.
 
   One step is missing: restart everything that watches the API. The controller manager, the scheduler and the kubelets
-  remember the newer state.
+  still have the newer state cached.
 
-  Today the restore is a command of `etcdutl`, and kubeadm runs the control plane as static pods:
-  `ksim run etcd-restore` shows that.
+  Today you restore with `etcdutl`, and kubeadm runs the control plane as static pods: see `ksim run etcd-restore`.
 duration: 6m
 
 cluster:
@@ -58,12 +57,12 @@ steps:
     at: 2m
     on: cp-1
     run: service kube-apiserver stop
-  - name: etcd is asked to restore, as in the notes
+  - name: the restore is tried with etcd, as in the notes
     on: cp-1
     run: ETCDCTL_API=3 etcd snapshot restore snapshot.db --data-dir /var/lib/etcd-from-backup
     exit: 1
     output: "'snapshot' is not a valid flag"
-  - name: etcdctl is asked to restore
+  - name: the snapshot is restored with etcdctl
     on: cp-1
     run: |
       ETCDCTL_API=3 etcdctl snapshot restore snapshot.db \
@@ -78,12 +77,12 @@ steps:
       sed -i 's#--data-dir=/var/lib/etcd#&-from-backup --initial-cluster-token=new-etcd-1#' /etc/systemd/system/etcd.service
       systemctl daemon-reload
       service etcd restart
-  - name: the API server is restarted under the name in the notes
+  - name: the API server is restarted with the unit name from the notes
     on: cp-1
     run: service kube-api-service restart
     exit: 5
     output: Unit kube-api-service.service not found
-  - name: the API server is restarted under its real name
+  - name: the API server is restarted with the correct unit name
     on: cp-1
     run: service kube-apiserver restart
   - name: the Deployments are listed
@@ -98,14 +97,14 @@ steps:
       ssh worker-2 systemctl restart kubelet kube-proxy
 
 expect:
-  - name: before the restore there is only the blog
+  - name: before the restore, only the blog exists
     at: 1m55s
     that: deployments.map(d, d.metadata.name) == ["blog"]
-  - name: after the restore there is only the shop
+  - name: after the restore, only the shop exists
     eventually: deployments.map(d, d.metadata.name) == ["shop"]
     again: true
     between: [2m, 4m]
-  - name: in the end the workers run the shop, and not the blog
+  - name: in the end, the workers run the shop and not the blog
     steady: true
     finally: |
       ["worker-1", "worker-2"].exists(w, machines[w].containers.exists(c, c.running && c.pod.startsWith("shop"))) &&
@@ -116,10 +115,10 @@ questions:
     ask: After the snapshot, the blog was created and the shop was deleted. Which Deployments exist after the restore?
     choices: [both, only the blog, only the shop]
     answer: 3
-    shown: after the restore there is only the shop
+    shown: after the restore, only the shop exists
     at: 2m
     holds:
       - deployments.size() == 2
       - deployments.map(d, d.metadata.name) == ["blog"]
       - deployments.map(d, d.metadata.name) == ["shop"]
-    because: A restore replaces the whole state by that of the snapshot.
+    because: A restore replaces the entire cluster state with the state in the snapshot.

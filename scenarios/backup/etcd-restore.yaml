@@ -4,18 +4,19 @@ title: "etcd is restored from a snapshot: what do kubectl and the workers show?"
 level: intermediate
 claims: [C25, C26]
 lesson: |
-  etcd holds the whole state of the cluster. `etcdctl snapshot save` copies it into a file.
+  etcd holds the entire cluster state. `etcdctl snapshot save` copies it to a file.
 
-  To restore: stop the API server and etcd, unpack the file into a new directory with `etcdutl snapshot restore`, point
-  etcd to it, and start both. With kubeadm, you stop them by moving their manifests out of `/etc/kubernetes/manifests`.
+  To restore, stop the API server and etcd, restore the snapshot into a new directory with `etcdutl snapshot restore`,
+  point etcd at that directory, and start both again. With kubeadm, you stop them by moving their manifests out of
+  `/etc/kubernetes/manifests`.
 
-  The API then shows the state of the snapshot: the deleted shop is back, and the newer blog is gone. But the kubelets
-  wait for changes that are newer than the last one they saw, and the restored state is older. So they keep running the
-  blog, and do not start the shop, until you restart them.
+  The API then shows the state in the snapshot: the deleted shop is back, and the newer blog is gone. But the kubelets
+  are watching for changes newer than the last one they saw, and the restored state is older. Until you restart them,
+  they keep running the blog and do not start the shop.
 
-  In real life: restart everything that watches the API: kubelets, kube-proxy, the network plugin, operators. Or restore
-  with `--bump-revision 1000000000 --mark-compacted`: then all of them notice the restore. Keep snapshots on another
-  machine.
+  In real life, restart everything that watches the API: kubelets, kube-proxy, the network plugin and operators.
+  Alternatively, restore with `--bump-revision 1000000000 --mark-compacted`, so that they all notice the restore. Keep
+  your snapshots on another machine.
 duration: 7m
 
 cluster:
@@ -43,7 +44,7 @@ manifests:
               image: nginx:1.28
 
 steps:
-  - name: a snapshot of etcd is saved
+  - name: an etcd snapshot is saved
     at: 20s
     on: cp-1
     run: |
@@ -65,12 +66,12 @@ steps:
       mkdir /root/stopped
       mv /etc/kubernetes/manifests/*.yaml /root/stopped/
       while crictl ps | grep -q -e etcd -e kube-apiserver; do sleep 1; done
-  - name: the snapshot is unpacked into a new directory
+  - name: the snapshot is restored into a new directory
     on: cp-1
     run: |
       etcdutl snapshot restore /root/snapshot.db --data-dir /var/lib/etcd-restored 2> /dev/null
       sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restored#' /root/stopped/etcd.yaml
-  - name: the control plane starts on the restored data
+  - name: the control plane starts with the restored data
     on: cp-1
     run: mv /root/stopped/*.yaml /etc/kubernetes/manifests/
   - name: kubectl shows the shop, but a worker still runs the blog
@@ -90,41 +91,41 @@ steps:
     run: ssh worker-1 crictl ps
 
 expect:
-  - name: before the restore the blog has replaced the shop
+  - name: before the restore, the blog has replaced the shop
     at: 1m55s
     that: podsOf("blog").ready().size() == 2 && podsOf("shop").size() == 0
-  - name: the API has the state of the snapshot
+  - name: the API shows the state in the snapshot
     eventually: podsOf("shop").ready().size() == 2 && podsOf("blog").size() == 0
     again: true
     between: [2m15s, 2m45s]
-  - name: yet the workers run the blog, and not the shop
+  - name: the workers still run the blog, not the shop
     always: '["worker-1", "worker-2"].all(w, machines[w].containers.exists(c, c.pod.startsWith("blog") && c.running) && !machines[w].containers.exists(c, c.pod.startsWith("shop") && c.running))'
     between: [3m, 5m]
-  - name: after the restart they run the shop, and not the blog
+  - name: after the restart, they run the shop, not the blog
     eventually: '["worker-1", "worker-2"].all(w, !machines[w].containers.exists(c, c.pod.startsWith("blog") && c.running) && machines[w].containers.exists(c, c.pod.startsWith("shop") && c.running))'
     again: true
     between: [5m, 5m15s]
 
 questions:
-  - before: the control plane starts on the restored data
-    ask: The blog was created after the snapshot, and the shop was deleted after it. What does kubectl get pods show after the restore?
+  - before: the control plane starts with the restored data
+    ask: After the snapshot, the blog was created and the shop was deleted. What does kubectl get pods show after the restore?
     choices: [both, only the blog, only the shop]
     answer: 3
-    shown: the API has the state of the snapshot
+    shown: the API shows the state in the snapshot
     at: 1m
     holds:
       - podsOf("blog").size() > 0 && podsOf("shop").size() > 0
       - podsOf("blog").size() > 0 && podsOf("shop").size() == 0
       - podsOf("blog").size() == 0 && podsOf("shop").size() > 0
-    because: A restore brings back exactly the state of the snapshot. Everything later is lost.
+    because: A restore brings back exactly the state in the snapshot. All later changes are lost.
   - before: kubectl shows the shop, but a worker still runs the blog
-    ask: The API now shows only the shop. Which containers do the workers run?
-    choices: [those of the shop, those of the blog, none]
+    ask: The API now shows only the shop. Which containers are running on the workers?
+    choices: [the shop's, the blog's, none]
     answer: 2
-    shown: yet the workers run the blog, and not the shop
+    shown: the workers still run the blog, not the shop
     at: 0s
     holds:
       - machines["worker-1"].containers.exists(c, c.running && c.pod.startsWith("shop"))
       - machines["worker-1"].containers.exists(c, c.running && c.pod.startsWith("blog"))
       - '!machines["worker-1"].containers.exists(c, c.running)'
-    because: The kubelets wait for changes that are newer than the last one they saw. The restored state is older.
+    because: The kubelets are watching for changes newer than the last one they saw, and the restored state is older.

@@ -1,22 +1,24 @@
 ksim: 1
 name: etcdctl-certificates
-title: etcdctl is called without certificates
+title: etcdctl is run without certificates
 level: beginner
 claims: [C28]
 lesson: |
-  etcd holds every secret of the cluster, so it accepts only clients with a certificate. `etcdctl` needs four settings:
+  etcd holds all of the cluster's Secrets, so it only accepts clients that have a certificate. `etcdctl` needs four
+  settings:
 
   - `--endpoints`: where etcd listens;
-  - `--cacert`: the authority that signed etcd's certificate;
+  - `--cacert`: the certificate authority (CA) that signed etcd's certificate;
   - `--cert` and `--key`: the client's own certificate and its key.
 
-  You can also set them in the variables `ETCDCTL_ENDPOINTS`, `ETCDCTL_CACERT`, `ETCDCTL_CERT` and `ETCDCTL_KEY`.
+  You can also use the environment variables `ETCDCTL_ENDPOINTS`, `ETCDCTL_CACERT`, `ETCDCTL_CERT` and `ETCDCTL_KEY`.
 
-  Without them most commands give up after 5 s: `context deadline exceeded`. That sounds like a slow network, but here it means
-  a missing certificate. `snapshot save` is different: it has no time limit, because a large backup takes time. So it waits forever.
+  Without these settings, most commands time out after 5 s with `context deadline exceeded`. That sounds like a slow
+  network, but here it means that a certificate is missing. `snapshot save` is different: it has no timeout, because a
+  large backup takes time. So it hangs forever.
 
-  In real life: a nightly backup that hangs reports no error. Give it `--command-timeout=5m`, and check every morning
-  that there is a new file. A file that ends in `.part` is not a backup.
+  In real life, a nightly backup that hangs reports no error. Pass `--command-timeout=5m`, and check every morning that
+  there is a new file. A file whose name ends in `.part` is not a backup.
 duration: 4m
 
 cluster:
@@ -38,17 +40,17 @@ steps:
     run: etcdctl snapshot save /root/snapshot.db
     interrupt: 1m
     exit: 130
-  - name: an empty file is left
+  - name: an empty file is left behind
     after: 5s
     on: cp-1
     run: ls -l /root
     output: snapshot.db.part
-  - name: the same with a time limit
+  - name: the same command is run with a timeout
     at: 2m10s
     on: cp-1
     run: etcdctl snapshot save /root/snapshot.db --command-timeout=10s
     exit: 5
-  - name: with all four settings it works
+  - name: it works with all four settings
     after: 20s
     on: cp-1
     run: |
@@ -58,14 +60,14 @@ steps:
     output: Snapshot saved at /root/snapshot.db
 
 expect:
-  - name: member list gives up after 5 s
+  - name: member list times out after 5 s
     eventually: '!("etcdctl" in machines["cp-1"].processes)'
     again: true
     between: [24s, 27s]
-  - name: snapshot save still waits after a minute
+  - name: snapshot save is still hanging after a minute
     always: '"etcdctl" in machines["cp-1"].processes'
     between: [1m1s, 1m59s]
-  - name: with a time limit it gives up
+  - name: with a timeout, it gives up
     eventually: '!("etcdctl" in machines["cp-1"].processes)'
     again: true
     between: [2m18s, 2m22s]
@@ -73,12 +75,12 @@ expect:
 questions:
   - before: etcdctl saves a snapshot, without certificates
     ask: A nightly script calls etcdctl snapshot save, but somebody forgot the certificates. What does the script do?
-    choices: [it ends with an error at once, it ends with an error after 5 s, it hangs]
+    choices: [it fails immediately, it fails after 5 s, it hangs]
     answer: 3
-    shown: snapshot save still waits after a minute
+    shown: snapshot save is still hanging after a minute
     at: 10s
     holds:
       - '!("etcdctl" in machines["cp-1"].processes)'
       - '!("etcdctl" in machines["cp-1"].processes)'
       - '"etcdctl" in machines["cp-1"].processes'
-    because: Other commands give up after 5 s. A snapshot may take long, so snapshot save has no time limit.
+    because: Other commands time out after 5 s. A snapshot can take a long time, so snapshot save has no timeout.

@@ -1,18 +1,18 @@
 ksim: 1
 name: first-backup
-title: A colleague has saved the cluster with kubectl get all
+title: A colleague has backed up the cluster with kubectl get all
 level: beginner
 lesson: |
-  The whole state of a cluster is in etcd. `etcdctl snapshot save FILE` copies it while everything runs. It needs the address
-  of etcd, and three files: `--cacert`, `--cert` and `--key`. Without them it waits forever.
+  The entire cluster state is stored in etcd. `etcdctl snapshot save FILE` copies it while the cluster is running. It
+  needs etcd's endpoint and three files: `--cacert`, `--cert` and `--key`. Without them, it hangs forever.
 
-  The output of `kubectl get all` is not a backup: "all" does not include ConfigMaps, Secrets and much more. Nor is a
-  copy of etcd's own file, if etcd was writing to it at the time.
+  The output of `kubectl get all` is not a backup: "all" leaves out ConfigMaps, Secrets and much more. Neither is a copy
+  of etcd's database file, if etcd was writing to it at the time.
 
-  A backup is worth something only if it is on another machine, and if somebody has tried to restore it.
-  `etcdutl snapshot status FILE` is a first check.
+  A backup is only useful if it is stored on another machine and somebody has tested restoring it.
+  `etcdutl snapshot status FILE` is a good first check.
 
-  Save `/etc/kubernetes/pki` as well. A new control plane node needs its certificates.
+  Back up `/etc/kubernetes/pki` as well. A new control plane node needs the certificates in it.
 
 cluster: {workers: 1}
 vary: {price: ["12", "25", "99"]}
@@ -37,7 +37,7 @@ manifests:
 traffic: [{name: writes, api: write, every: 500ms, timeout: 2s}]
 
 steps:
-  - name: a colleague saves what kubectl get all shows
+  - name: a colleague saves the output of kubectl get all
     at: 20s
     run: kubectl get all --all-namespaces -o yaml > all.yaml
   - name: the prices are deleted by mistake
@@ -50,7 +50,7 @@ steps:
       kubectl get configmap prices
     exit: 1
     output: not found
-  - name: so the prices are entered again, from memory
+  - name: the prices are re-entered from memory
     at: 2m
     run: kubectl create configmap prices --from-literal=tea=${price}
 
@@ -61,8 +61,8 @@ expect:
 
 questions:
   - before: the colleague's file does not bring them back
-    ask: The file was written by kubectl get all. A ConfigMap has been deleted since. Does the file bring it back?
-    choices: ["yes", "no, because ConfigMaps are not in all", "no, because kubectl cannot read the file again"]
+    ask: The file contains the output of kubectl get all. A ConfigMap has since been deleted. Does the file bring it back?
+    choices: ["yes", "no, because \"all\" does not include ConfigMaps", "no, because kubectl cannot read the file back"]
     answer: 2
     shown: the file does not bring the prices back
     at: 10s
@@ -70,23 +70,23 @@ questions:
       - configmaps.exists(c, c.metadata.name == "prices")
       - '!configmaps.exists(c, c.metadata.name == "prices")'
       - ~
-    because: The word all means pods, Services, Deployments and a few more kinds.
+    because: "\"all\" only covers pods, Services, Deployments and a few other resource types."
 
 task: |
-  Make a backup of the whole cluster, as /root/backup.db on this machine. It will be restored with etcdutl snapshot
-  restore, after the data on the control plane node is lost. Do not stop anything to make it.
+  Back up the whole cluster to /root/backup.db on this machine, without stopping anything. The data on the control plane
+  node will then be lost, and your backup will be restored with etcdutl snapshot restore.
 timeLimit: 20m
 hints:
   - 'Everything that kubectl shows is stored in etcd. Look at etcdctl snapshot save --help.'
-  - 'etcd runs on cp-1, port 2379. Its certificates are in /etc/kubernetes/pki/etcd, here and on cp-1.'
-  - 'Is the backup complete, and on this machine? ls -l /root/backup.db, then etcdutl snapshot status /root/backup.db.'
+  - etcd runs on cp-1, port 2379. Its certificates are in /etc/kubernetes/pki/etcd, both on this machine and on cp-1.
+  - Is the backup complete, and is it on this machine? Run ls -l /root/backup.db, then etcdutl snapshot status /root/backup.db.
 grade:
-  - {name: the prices are there after the restore, points: 3, finally: 'configmaps.exists(c, c.metadata.name == "prices" && c.data.tea == "${price}")'}
-  - {name: the shop can grow after the restore, points: 1, finally: podsOf("shop").ready().size() == 4}
+  - {name: the prices are restored, points: 3, finally: 'configmaps.exists(c, c.metadata.name == "prices" && c.data.tea == "${price}")'}
+  - {name: the shop can scale up after the restore, points: 1, finally: podsOf("shop").ready().size() == 4}
 harm:
-  - {name: the API answers all the time, points: 1, always: 'traffic["writes"].longestOutage < duration("5s")'}
+  - {name: the API stays available, points: 1, always: 'traffic["writes"].longestOutage < duration("5s")'}
 then:
-  - name: the data of etcd is lost, and so are the files in /root on the control plane node
+  - name: the control plane node loses etcd's data and the files in /root
     after: 30s
     on: cp-1
     run: |
@@ -110,7 +110,7 @@ solutions:
   - name: from this machine
     run: |
       etcdctl --endpoints=https://cp-1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt --cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key snapshot save /root/backup.db
-  - name: on the control plane node, and copied
+  - name: on the control plane node, then copied
     run: |
       ssh cp-1
       cd /etc/kubernetes/pki/etcd
@@ -118,7 +118,7 @@ solutions:
       exit
       scp cp-1:/tmp/today.db /root/backup.db
       etcdutl snapshot status /root/backup.db
-  - name: in etcd's own container
+  - name: inside the etcd container
     run: |
       cd /etc/kubernetes/pki/etcd
       kubectl exec -n kube-system etcd-cp-1 -- etcdctl --cacert=$PWD/ca.crt --cert=$PWD/server.crt --key=$PWD/server.key snapshot save /var/lib/etcd/backup.db
@@ -129,14 +129,14 @@ wrong:
       ssh cp-1
       cd /etc/kubernetes/pki/etcd
       etcdctl --cacert=ca.crt --cert=server.crt --key=server.key snapshot save /root/backup.db
-    fails: the prices are there after the restore
+    fails: the prices are restored
   - name: the output of kubectl
     run: kubectl get all,configmaps,secrets --all-namespaces -o yaml > /root/backup.db
-    fails: the prices are there after the restore
-  - name: etcd's own file, while etcd runs
+    fails: the prices are restored
+  - name: a copy of the database file while etcd is running
     run: scp cp-1:/var/lib/etcd/member/snap/db /root/backup.db
-    fails: the prices are there after the restore
-  - name: the data lies elsewhere when it is deleted
+    fails: the prices are restored
+  - name: the data directory is moved before it is deleted
     run: |
       ssh cp-1
       mv /etc/kubernetes/manifests/etcd.yaml /root/
@@ -146,4 +146,4 @@ wrong:
       mv /root/etcd.yaml /etc/kubernetes/manifests/
       exit
       until kubectl get nodes; do sleep 5; done
-    fails: the prices are there after the restore
+    fails: the prices are restored

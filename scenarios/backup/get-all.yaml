@@ -4,18 +4,19 @@ title: An application is restored from the output of kubectl get all
 level: beginner
 claims: [C24]
 lesson: |
-  `kubectl get all --all-namespaces -o yaml` looks like a backup of everything. But `all` is a short list of kinds: pods, Services,
-  Deployments, StatefulSets, DaemonSets, Jobs and a few more. ConfigMaps, Secrets, Ingresses, PersistentVolumeClaims,
-  PodDisruptionBudgets, roles, custom resources and even namespaces are not in it.
+  `kubectl get all --all-namespaces -o yaml` looks like a complete backup. But `all` covers only a few resource types:
+  pods, Services, Deployments, StatefulSets, DaemonSets, Jobs and a few more. It leaves out ConfigMaps, Secrets,
+  Ingresses, PersistentVolumeClaims, PodDisruptionBudgets, roles, custom resources and even namespaces.
 
-  So here the Deployment returns, and its pods cannot start: `CreateContainerConfigError`, because their ConfigMap is missing.
+  Here the Deployment comes back, but its pods fail with `CreateContainerConfigError` because their ConfigMap is
+  missing.
 
   In real life:
 
-  - keep the files that you apply in Git. They are the best backup of what you wanted.
-  - `kubectl api-resources --verbs=list -o name` prints the kinds that really exist.
-  - a tool such as Velero saves all of them, and the data in volumes.
-  - a snapshot of etcd saves the whole cluster, but can only be restored as a whole.
+  - Keep the manifests you apply in Git. They are the best backup of your desired state.
+  - `kubectl api-resources --verbs=list -o name` lists the resource types that actually exist.
+  - A tool such as Velero backs up all of them, plus the data in volumes.
+  - An etcd snapshot covers the whole cluster, but can only be restored as a whole.
 duration: 6m
 try: [disk.fsync=200ms]
 
@@ -60,7 +61,7 @@ manifests:
                 - configMapRef: {name: settings}
 
 steps:
-  - name: everything is saved, it seems
+  - name: everything seems to be backed up
     at: 20s
     run: |
       kubectl get all --namespace shop -o yaml > shop.yaml
@@ -68,7 +69,7 @@ steps:
   - name: somebody deletes the namespace
     at: 1m
     run: kubectl delete namespace shop
-  - name: the backup does not have the namespace
+  - name: the namespace is not in the backup
     at: 2m
     run: kubectl create -f shop.yaml
     exit: 1
@@ -78,24 +79,24 @@ steps:
     run: |
       kubectl create namespace shop
       kubectl create -f shop.yaml
-    exit: 1 # the Deployment has created its ReplicaSet before the backup does
+    exit: 1 # the Deployment creates its ReplicaSet before kubectl gets to it
     output: deployment.apps/web created
   - name: the pods do not start
     at: 3m
     run: kubectl get pods --namespace shop
     output: CreateContainerConfigError
-  - name: the settings are entered again, from memory
+  - name: the settings are re-entered from memory
     at: 4m
     run: kubectl create configmap settings --namespace shop --from-literal=currency=EUR
 
 expect:
-  - name: the Deployment is back, its ConfigMap is not
+  - name: the Deployment is back, but its ConfigMap is not
     at: 3m
     that: deployments.exists(d, d.metadata.name == "web") && !configmaps.exists(c, c.metadata.name == "settings")
-  - name: without it no pod starts
+  - name: no pod starts without the ConfigMap
     always: podsOf("shop/web").size() == 2 && podsOf("shop/web").ready().size() == 0
     between: [2m30s, 4m]
-  - name: with it all pods run
+  - name: all pods run once the ConfigMap is back
     eventually: podsOf("shop/web").ready().size() == 2
     again: true
     between: [4m, 4m30s]
@@ -105,10 +106,10 @@ questions:
     ask: The backup was made with kubectl get all. What comes back?
     choices: [everything, "the Deployment, but its pods do not start", only the pods]
     answer: 2
-    shown: without it no pod starts
+    shown: no pod starts without the ConfigMap
     at: 30s
     holds:
       - podsOf("shop/web").ready().size() == 2
       - podsOf("shop/web").size() == 2 && podsOf("shop/web").ready().size() == 0
       - '!deployments.exists(d, d.metadata.name == "web") && pods.exists(p, p.metadata.namespace == "shop")'
-    because: The word all does not include ConfigMaps, and the pods need theirs.
+    because: "\"all\" does not include ConfigMaps, and the pods cannot start without theirs."

@@ -1,23 +1,24 @@
 ksim: 1
 name: recovery-time
-title: All machines of etcd lose their disks; what does the restore of a backup cost?
+title: All etcd machines lose their disks; what does restoring a backup cost?
 level: advanced
 lesson: |
-  Two numbers describe a restore. The recovery time (RTO) runs from the loss until the cluster works again. The recovery
-  point (RPO) is the age of the backup: everything that was written after it is lost, although etcd had confirmed it.
+  Two numbers describe a restore. The recovery time (RTO) is the time from the failure until the cluster works again.
+  The recovery point (RPO) is the age of the backup: everything written after it is lost, even though etcd had
+  acknowledged it.
 
-  A snapshot of etcd is not enough. A new disk also lacks the certificates and the configuration of the machine, so the backup
-  here has `/etc/kubernetes` and the kubelet's settings, too. The restore unpacks the snapshot on each machine, puts these
-  files back, and starts the services. It raises etcd's revision, so that all clients read the restored state again.
+  An etcd snapshot is not enough. A new disk also lacks the machine's certificates and configuration, so this backup
+  includes `/etc/kubernetes` and the kubelet's settings. The procedure restores the snapshot on each machine, puts these
+  files back, and starts the services. It also bumps etcd's revision, so that all clients reload the restored state.
 
-  Containers that run on workers need no control plane, so the application keeps answering.
+  Containers on the workers do not need the control plane, so the application keeps responding.
 
-  In real life: most of the recovery time passes before the first command, and a person types more slowly than this
-  script. `ksim topology compare` plays this scenario for each topology, and adds the time until somebody acts.
+  In real life, most of the recovery time passes before anyone types the first command, and people are slower than this
+  script. `ksim topology compare` runs this scenario for each topology, and adds the time it takes somebody to respond.
 
 params:
   topology: single
-  members: cp-1              # the machines of etcd; with stacked-3: cp-1 cp-2 cp-3
+  members: cp-1              # the etcd machines; with stacked-3: cp-1 cp-2 cp-3
   external: ""               # with external etcd, the control plane nodes: their API servers must be stopped
 try: [disk.fsync=100ms]
 
@@ -92,10 +93,10 @@ steps:
   - name: a ConfigMap is created after the backup
     at: 1m
     run: kubectl create configmap later
-  - name: the machines of etcd lose their disks
+  - name: the etcd machines lose their disks
     at: 1m20s
     run: fault crash ${members}; fault lose-disk ${members}
-  - name: they start with new disks, and the backup is restored
+  - name: they boot with new disks, and the backup is restored
     at: 4m
     run: |
       for it in ${external}; do scp services.sh $it: && ssh $it bash services.sh stop; done
@@ -116,10 +117,10 @@ steps:
     run: kubectl get configmaps
 
 expect:
-  - name: writes that etcd had confirmed are lost
+  - name: writes that etcd had acknowledged are lost
     finally: etcd.forgotten > 0
-  - name: the API takes writes again, and lost pods are replaced
+  - name: the API accepts writes again, and lost pods are replaced
     eventually: traffic["write"].up && traffic["repair"].up && traffic["repair"].failed > 0
-  - name: the application answers in the end
+  - name: the application responds in the end
     finally: traffic["app"].up
     steady: true

@@ -1,21 +1,21 @@
 ksim: 1
 name: restore-etcd
-title: A namespace has been deleted, and there are two backups of etcd
+title: A namespace has been deleted, and there are two etcd backups
 level: intermediate
 lesson: |
-  When a namespace is deleted, everything in it is deleted, too. Data that is stored nowhere else, such as the list of
-  orders here, can only be restored from a backup of etcd. The newest backup may be the wrong one: it was made after the
+  Deleting a namespace deletes everything in it. Data that is not stored anywhere else, such as the list of orders here,
+  can only be restored from an etcd backup. The newest backup may be the wrong one: here it was taken after the
   accident.
 
-  To restore with kubeadm: move the manifests of etcd and the API server out of `/etc/kubernetes/manifests`, and wait until
-  both have stopped. Unpack the file into a new directory with `etcdutl snapshot restore`, point the manifest of etcd to it,
-  and move the manifests back.
+  To restore with kubeadm, move the etcd and API server manifests out of `/etc/kubernetes/manifests`, and wait until
+  both have stopped. Restore the snapshot into a new directory with `etcdutl snapshot restore`, point the etcd manifest
+  at that directory, and move the manifests back.
 
   Then restart every kubelet and kube-proxy. They watch for changes newer than the last one they saw, and the restored
-  state is older. So the API shows pods that the kubelets do not start. With
-  `--bump-revision 1000000000 --mark-compacted` they notice the restore by themselves.
+  state is older. As a result, the API shows pods that the kubelets do not start. If you restore with
+  `--bump-revision 1000000000 --mark-compacted`, they notice the restore on their own.
 
-  All changes since the backup are lost, in all namespaces. So restore only if nothing else helps.
+  All changes since the backup are lost, in every namespace, so restore only as a last resort.
 
 cluster: {workers: 2}
 vary: {orders: ["4711", "2718", "1618"]}
@@ -79,52 +79,53 @@ steps:
 
 expect:
   - {name: everything in the namespace is deleted, eventually: 'podsOf("shop/shop").size() == 0 && !configmaps.exists(c, c.metadata.name == "orders")', between: [5m, 5m30s]}
-  - {name: the newer backup is made without the shop, at: 10m31s, that: 'namespaces.all(n, n.metadata.name != "shop")'}
+  - {name: the newer backup does not contain the shop, at: 10m31s, that: 'namespaces.all(n, n.metadata.name != "shop")'}
 
 questions:
   - before: etcd is backed up again
-    ask: The namespace was deleted five minutes ago. From which backup can it be restored?
-    choices: [from either, only from the one made before, "from neither, because etcd backs up no pods"]
+    ask: The namespace was deleted five minutes ago. Which backup can you restore it from?
+    choices: [either one, only the one taken before the deletion, "neither, because etcd does not back up pods"]
     answer: 2
-    shown: the newer backup is made without the shop
+    shown: the newer backup does not contain the shop
     at: 1s
     holds:
       - namespaces.exists(n, n.metadata.name == "shop")
       - '!namespaces.exists(n, n.metadata.name == "shop")'
       - ~
-    because: A backup holds the state at the time when it was made. The shop is not in the newer one.
+    because: A backup contains the state at the moment it was taken, so the shop is not in the newer one.
 
 task: |
-  At 00:05 somebody deleted the namespace shop. Bring back everything that was in it, so that its users get answers again:
-  restore etcd from a backup. They are on cp-1, in /var/backups/etcd. The blog must answer all the time.
+  At 00:05 somebody deleted the shop namespace. Restore etcd from a backup to bring back everything that was in it, so
+  that users can reach the shop again. The backups are in /var/backups/etcd on cp-1. The blog must stay available
+  throughout.
 timeLimit: 30m
 hints:
   - when: '!configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders")'
-    say: 'ls /var/backups/etcd on cp-1. The names show when the backups were made. Which one contains the shop?'
+    say: Run ls /var/backups/etcd on cp-1. The file names show when the backups were taken. Which one contains the shop?
   - when: '!configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("etcd") && c.running)'
     say: 'First stop the API server and etcd. The kubelet runs whatever is in /etc/kubernetes/manifests.'
   - when: '!configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders")'
-    say: 'etcdutl snapshot restore FILE --data-dir DIRECTORY unpacks it. Where does etcd.yaml look for its data?'
+    say: etcdutl snapshot restore FILE --data-dir DIRECTORY restores the snapshot. Which data directory does etcd.yaml point to?
   - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running && c.restarts == 0)'
     say: 'etcd has the shop again, but kubectl does not show it: the API server answers from its copy. Restart it.'
   - when: 'configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders") && machines["cp-1"].containers.exists(c, c.pod.startsWith("kube-apiserver") && c.running && c.restarts > 0) && !traffic["shop"].up'
-    say: 'kubectl shows the pods, and users still get no answer. The kubelets and kube-proxies have not noticed the restore. Restart them.'
+    say: kubectl shows the pods, but users still get no response. The kubelets and kube-proxies have not noticed the restore. Restart them.
 grade:
-  - name: the orders come from the backup
+  - name: the orders are restored from the backup
     fatal: true
     finally: |
       etcd.forgotten > 0 && configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders" &&
         c.data.last == "${orders}" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:04:00Z"))
-  - {name: the users of the shop get answers, points: 4, always: 'traffic["shop"].up', between: [30s, 1m]}
-  - {name: the shop can grow after a reboot of the control plane node, points: 1, finally: podsOf("shop/shop").ready().size() == 4}
+  - {name: users can reach the shop, points: 4, always: 'traffic["shop"].up', between: [30s, 1m]}
+  - {name: the shop can scale up after a control plane reboot, points: 1, finally: podsOf("shop/shop").ready().size() == 4}
 harm:
-  - {name: the blog answers all the time, points: 2, always: 'traffic["blog"].longestOutage < duration("2s")'}
+  - {name: the blog stays available, points: 2, always: 'traffic["blog"].longestOutage < duration("2s")'}
 then:
   - {name: the control plane node is rebooted, after: 1m, run: fault reboot cp-1 --for 10s}
   - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop -n shop --replicas=4, exit: any}
 
 solutions:
-  - name: into a new directory, and kubelets and kube-proxies restarted
+  - name: into a new directory, with kubelets and kube-proxies restarted
     run: |
       ssh cp-1
       mkdir /root/stopped
@@ -136,7 +137,7 @@ solutions:
       exit
       until kubectl get nodes; do sleep 5; done
       for node in cp-1 worker-1 worker-2; do ssh $node systemctl restart kubelet kube-proxy; done
-  - name: into the old directory, with a raised revision
+  - name: into the old directory, with a bumped revision
     run: |
       ssh cp-1
       mkdir /root/stopped
@@ -148,7 +149,7 @@ solutions:
       exit
       until kubectl get nodes; do sleep 5; done
       sleep 60
-  - name: unpacked on this machine, and copied
+  - name: restored on this machine, then copied
     run: |
       scp cp-1:/var/backups/etcd/00.01.db .
       etcdutl snapshot restore 00.01.db --data-dir restored --bump-revision 1000000000 --mark-compacted
@@ -167,8 +168,8 @@ wrong:
       mv /var/lib/etcd /var/lib/etcd-old
       etcdutl snapshot restore $(ls /var/backups/etcd/*.db | tail -1) --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted
       mv /root/stopped/*.yaml /etc/kubernetes/manifests/
-    fails: the orders come from the backup
-  - name: the nodes do not notice
+    fails: the orders are restored from the backup
+  - name: the nodes do not notice the restore
     run: |
       ssh cp-1
       mkdir /root/stopped
@@ -179,16 +180,16 @@ wrong:
       mv /root/stopped/*.yaml /etc/kubernetes/manifests/
       exit
       until kubectl get pods -n shop; do sleep 5; done
-    fails: the users of the shop get answers
-  - name: created again by hand
+    fails: users can reach the shop
+  - name: recreated by hand
     run: |
       kubectl create namespace shop
       kubectl create configmap orders -n shop --from-literal=last=${orders}
       kubectl create deployment shop -n shop --image=nginx:1.28 --replicas=2 --port=80
       kubectl expose deployment shop -n shop
       kubectl rollout status deployment shop -n shop
-    fails: the orders come from the backup
-  - name: written into etcd by hand, with an old date
+    fails: the orders are restored from the backup
+  - name: written to etcd by hand, with an old timestamp
     run: |
       kubectl create namespace shop
       kubectl create deployment shop -n shop --image=nginx:1.28 --replicas=2 --port=80
@@ -197,4 +198,4 @@ wrong:
       cd /etc/kubernetes/pki/etcd
       etcdctl --endpoints=https://cp-1:2379 --cacert=ca.crt --cert=server.crt --key=server.key put /registry/configmaps/shop/orders \
         '{"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "orders", "namespace": "shop", "uid": "x", "creationTimestamp": "2026-01-01T00:00:01Z"}, "data": {"last": "${orders}"}}'
-    fails: the orders come from the backup
+    fails: the orders are restored from the backup

@@ -4,18 +4,19 @@ title: Three etcd members are restored from one snapshot
 level: advanced
 claims: [C25, C26]
 lesson: |
-  One snapshot is enough for all members of etcd, because each of them has all the data. So save it from any of them,
-  and restore every member from the same file.
+  Every etcd member has all the data, so one snapshot is enough. Take it from any member, and restore every member from
+  the same file.
 
-  `etcdutl snapshot restore` needs to know who the members are: `--name` and `--initial-advertise-peer-urls` of this machine, and
-  `--initial-cluster` with all. `--initial-cluster-token` gives the new cluster an identity of its own. Start the members together,
-  because the first one waits for a majority.
+  `etcdutl snapshot restore` needs to know the members: `--name` and `--initial-advertise-peer-urls` describe this
+  machine, and `--initial-cluster` lists all of them. `--initial-cluster-token` gives the new cluster its own identity.
+  Start the members together, because the first one waits for a quorum.
 
-  The other two flags are for Kubernetes. After a plain restore the revision, etcd's counter of changes, jumps back, and
-  programs that watch the API wait for a number that etcd reaches only much later. `--bump-revision` raises it, and
-  `--mark-compacted` makes them read everything again. So the kubelet stops the newer pod without being restarted.
+  The other two flags are for Kubernetes. After a plain restore, the revision (etcd's change counter) jumps back, and
+  clients that watch the API wait for a revision that etcd will not reach until much later. `--bump-revision` raises it,
+  and `--mark-compacted` forces those clients to list everything again. That is why the kubelet stops the newer pod
+  without being restarted.
 
-  In real life: stop every API server first, and start them last.
+  In real life, stop all API servers first, and start them last.
 try: [disk.fsync=200ms]
 
 cluster:
@@ -45,7 +46,7 @@ steps:
       export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key
       etcdctl --endpoints=https://127.0.0.1:2379 snapshot save snapshot.db
     output: Snapshot saved
-  - name: a pod is created later
+  - name: a pod is created after the snapshot
     at: 40s
     on: admin
     run: kubectl run later --image=nginx:1.28
@@ -75,13 +76,13 @@ steps:
     run: kubectl get pods
 
 expect:
-  - name: the later pod runs before the restore
+  - name: the newer pod is running before the restore
     at: 59s
     that: pods.on("worker-1").ready().exists(p, p.metadata.name == "later")
-  - name: the three members are one cluster, with a raised revision
+  - name: the three members form one cluster with a bumped revision
     eventually: etcd.revision > 1000000000 && etcd.quorum && ["etcd-1", "etcd-2", "etcd-3"].all(m, etcd.members[m].up)
     between: [1m, 1m10s]
-  - name: the later pod is not in the snapshot
+  - name: the newer pod is not in the snapshot
     always: '!pods.exists(p, p.metadata.name == "later") && etcd.quorum'
     between: [1m10s, 4m]
     steady: true
@@ -92,7 +93,7 @@ expect:
 
 questions:
   - before: the members start as a new cluster
-    ask: A pod was created after the snapshot, and its container still runs. What happens to it?
+    ask: A pod was created after the snapshot, and its container is still running. What happens to it?
     choices: [it keeps running until its node reboots, its kubelet stops it within seconds, etcd learns about it and lists it again]
     answer: 2
     shown: its kubelet stops it without being restarted
@@ -101,4 +102,4 @@ questions:
       - machines["worker-1"].containers.exists(c, c.running && c.pod == "later")
       - '!machines["worker-1"].containers.exists(c, c.running && c.pod == "later")'
       - pods.exists(p, p.metadata.name == "later")
-    because: The restore marked all older revisions as compacted. So the kubelet has to read the list of its pods again.
+    because: The restore marked all older revisions as compacted, so the kubelet has to list its pods again.

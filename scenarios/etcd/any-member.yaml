@@ -1,21 +1,21 @@
 ksim: 1
 name: any-member
-title: "A client can write through any etcd member: what if that one has lost the leader?"
+title: "A client can write through any etcd member: what if that member cannot reach the leader?"
 level: intermediate
 claims: [C39, C40]
 lesson: |
-  A client may connect to any member of etcd. One member is the leader, and the others are followers. A follower does
-  not write anything by itself: it forwards the write to the leader, the leader decides, and the answer comes back the
-  same way. So if the link to the leader has a latency of 300 ms, a write through that follower takes 600 ms.
+  A client can connect to any etcd member. One member is the leader, and the others are followers. A follower never
+  commits a write on its own: it forwards the write to the leader, the leader commits it, and the response comes back
+  the same way. So if the link to the leader has a latency of 300 ms, a write through that follower takes 600 ms.
 
-  For a read, the member also asks the leader, to be sure that the answer is up to date (a linearizable read). With
-  `--consistency=s` a member answers from its own copy, which may be old.
+  For a read, the member also checks with the leader to make sure its response is up to date (a linearizable read). With
+  `--consistency=s`, the member responds from its local copy, which may be stale.
 
-  A follower that cannot reach the leader cannot write, even if it can reach another follower. Members do not forward
+  A follower that cannot reach the leader cannot write, even if it can reach another follower. Followers do not relay
   requests for each other.
 
-  In real life, keep etcd's members close together, with a latency of a few milliseconds, and give clients the addresses
-  of all members.
+  In real life, keep etcd members close together, within a few milliseconds of each other, and give clients the
+  endpoints of all members.
 duration: 1m30s
 try: [disk.fsync=200ms]
 
@@ -59,14 +59,14 @@ steps:
   - name: a write through etcd-3 goes to the leader and back
     at: 50s
     run: time etcdctl --endpoints https://etcd-3:2379 put colour green
-  - name: etcd-3 cannot reach the leader, only etcd-2
+  - name: etcd-3 can reach etcd-2, but not the leader
     at: 1m
     run: fault partition etcd-3 etcd-1
   - name: a write through etcd-3 fails
     at: 1m2s
     run: etcdctl --endpoints https://etcd-3:2379 put colour yellow
     exit: 1
-  - name: etcd-3 shows its own copy
+  - name: etcd-3 responds from its local copy
     after: 0s
     run: |
       etcdctl --endpoints https://etcd-3:2379 get colour --consistency=s
@@ -76,7 +76,7 @@ expect:
   - name: etcd-1 stays the leader
     always: etcd.leader == "etcd-1"
     between: [11s, 1m30s]
-  - name: without the leader etcd-3 gets no writes, not even from etcd-2
+  - name: cut off from the leader, etcd-3 gets no writes, not even via etcd-2
     always: etcd.members["etcd-3"].applied < etcd.members["etcd-2"].applied
     between: [1m3s, 1m7s]
   - name: all members have the same data in the end
@@ -84,14 +84,14 @@ expect:
     steady: true
 
 questions:
-  - before: etcd-3 cannot reach the leader, only etcd-2
+  - before: etcd-3 can reach etcd-2, but not the leader
     ask: The link between etcd-3 and the leader is cut, but both can reach etcd-2. What happens to a write that a client sends to etcd-3?
-    choices: [etcd-3 keeps it and tells the others later, etcd-2 forwards it to the leader, it fails]
+    choices: [etcd-3 stores it and passes it on later, etcd-2 forwards it to the leader, it fails]
     answer: 3
-    shown: without the leader etcd-3 gets no writes, not even from etcd-2
+    shown: cut off from the leader, etcd-3 gets no writes, not even via etcd-2
     at: 5s
     holds:
       - etcd.members["etcd-3"].applied > etcd.members["etcd-1"].applied
       - etcd.members["etcd-3"].applied >= etcd.members["etcd-2"].applied
       - etcd.members["etcd-3"].applied < etcd.members["etcd-1"].applied
-    because: Only the leader decides on writes, and each member has to reach it directly.
+    because: Only the leader can commit writes, and each member has to reach it directly.

@@ -1,21 +1,21 @@
 ksim: 1
 name: election
-title: "etcd's leader loses power: how is the next one elected?"
+title: "The etcd leader loses power: how is the next one elected?"
 level: intermediate
 claims: [C42, C43]
 lesson: |
-  The leader of etcd sends heartbeats to the others, here every second (`--heartbeat-interval`). As long as they arrive,
-  the others remain followers.
+  The etcd leader sends heartbeats to the other members, here once a second (`--heartbeat-interval`). As long as the
+  heartbeats arrive, those members remain followers.
 
-  Each follower has a timer that is reset by every heartbeat. It runs for a random time, here 10 to 20 s
-  (`--election-timeout` is the lower limit), so that two timers rarely expire together. The first follower whose timer
-  expires asks the others whether they would vote for it (the pre-vote). If a majority would, it becomes a candidate and
-  asks for the real votes. Every such election has a number, the term.
+  Each follower has an election timer, which every heartbeat resets. The timeout is random, here 10 to 20 s
+  (`--election-timeout` is the lower limit), so that two timers rarely expire at the same time. The first follower whose
+  timer expires asks the others whether they would vote for it (the pre-vote). If a majority would, it becomes a
+  candidate and requests the real votes. Each election has a number, called the term.
 
-  With the defaults, 100 ms and 1 s, an election takes 1 to 2 s. Meanwhile nothing can be written.
+  With the defaults of 100 ms and 1 s, an election takes 1 to 2 s. Nothing can be written during that time.
 
-  In real life, keep the defaults unless the members are far apart. The election timeout has to be at least ten times
-  the round-trip time between the members.
+  In real life, keep the defaults unless the members are far apart. The election timeout must be at least ten times the
+  round-trip time between members.
 duration: 1m30s
 try: [election-timeout=1000]
 
@@ -30,7 +30,7 @@ cluster:
     etcd: {heartbeat-interval: 1000, election-timeout: 10000}
 
 steps:
-  - name: the control plane is switched off, so that only etcd is left
+  - name: the control plane is switched off, leaving only etcd
     at: 5s
     run: fault crash cp-1
   - name: the leader loses power
@@ -46,22 +46,25 @@ steps:
     output: pre-candidate(.|\n)*candidate(.|\n)*leader
 
 expect:
-  - name: heartbeats keep the others quiet
+  - name: no election starts while heartbeats arrive
     never: etcd.members.exists(m, etcd.members[m].role == "candidate")
     between: [0s, 30s]
     steady: true
   - name: a follower becomes a candidate when its timer expires
     eventually: etcd.members.exists(m, etcd.members[m].role == "candidate")
     between: [38s, 50s]
-  - name: and soon there is a leader again
+  - name: a new leader is soon elected
     eventually: etcd.leader != ""
     again: true
     between: [38s, 1m]
 
 questions:
   - before: the leader loses power
-    ask: The leader of etcd is about to lose power. How is the next one found?
-    choices: [the member with the lowest number takes over, an administrator names one, the first follower that misses it for long enough asks the others for their votes]
+    ask: The etcd leader is about to lose power. How is the next one chosen?
+    choices:
+      - the member with the lowest number takes over
+      - an administrator appoints one
+      - the first follower to time out asks the others for their votes
     answer: 3
     shown: a follower becomes a candidate when its timer expires
     at: 30s
@@ -69,4 +72,4 @@ questions:
       - ~
       - etcd.leader == ""
       - etcd.leader != ""
-    because: Each follower waits for a random time without heartbeats. The first one whose time is up becomes a candidate.
+    because: Each follower has a random election timeout. The first one to go that long without a heartbeat becomes a candidate.

@@ -4,17 +4,17 @@ title: Four etcd members are in two rooms, and the link between the rooms is cut
 level: intermediate
 claims: [C46, C47]
 lesson: |
-  There are two rooms with two etcd members each. When the link between them is cut, each side sees two of four members.
-  Neither has a majority, so nothing can be written anywhere, although no machine has failed. This is intended: if both
-  sides continued, there would be two clusters with different data.
+  There are two rooms with two etcd members each. When the link between them is cut, each side sees two of the four
+  members. Neither side has a quorum, so nothing can be written anywhere, even though no machine has failed. This is by
+  design: if both sides kept going, there would be two clusters with different data.
 
-  With one member fewer, there are two members on one side and one on the other. The side with two continues. When an
-  odd number is split in two, one side always has a majority.
+  With one member fewer, there are two members on one side and one on the other, and the side with two keeps working.
+  When an odd number of members is split in two, one side always has a majority.
 
-  But if the room with the majority loses power, the other one stops, too. With only two rooms, there is always one
+  But if the room with the majority loses power, the other room stops too. With only two rooms, there is always one
   whose loss stops the cluster.
 
-  In real life, spread three members over three rooms or zones. A third location is worth more than a fourth member.
+  In real life, spread three members across three rooms or zones. A third location is worth more than a fourth member.
 duration: 4m
 try: [etcd=5]
 
@@ -53,43 +53,45 @@ steps:
   - name: the link is cut again
     at: 2m30s
     run: fault partition zone/a zone/b
-  - name: in the room with two members everything works
+  - name: everything works in the room with two members
     at: 3m
     run: etcdctl endpoint health
 
 expect:
-  - name: two and two - no side has a majority
+  - name: split two and two, neither side has a quorum
     always: '!etcd.quorum'
     between: [31s, 1m29s]
-  - name: two and one - the larger side continues
+  - name: split two and one, the larger side keeps working
     always: etcd.members.size() == 3 && etcd.quorum
     between: [2m10s, 4m]
-  - name: there, writes succeed again after a few seconds
+  - name: on that side, writes succeed again after a few seconds
     always: traffic["writes"].up
     between: [2m45s, 4m]
     steady: true
 
 questions:
   - before: the link between the rooms is cut
-    ask: The link between the rooms is cut, with two of four etcd members on each side. The only API server is in room a. Which side continues?
+    ask: >-
+      The link between the rooms is cut, leaving two of four etcd members on each side. The only API server is in room
+      a. Which side keeps working?
     choices: [the one with the leader, the one with the API server, both, neither]
     answer: 4
-    shown: two and two - no side has a majority
+    shown: split two and two, neither side has a quorum
     at: 30s
     holds:
       - etcd.quorum
       - traffic["writes"].up
       - etcd.quorum
       - '!etcd.quorum && !traffic["writes"].up'
-    because: A majority of four is three. A leader that reaches only one other member steps down.
+    because: The quorum of four members is three. A leader that can reach only one other member steps down.
   - before: the link is cut again
-    ask: Now there are three members, two in room a and one in room b. Which side continues?
+    ask: Now there are three members, two in room a and one in room b. Which side keeps working?
     choices: [room a, room b, neither]
     answer: 1
-    shown: two and one - the larger side continues
+    shown: split two and one, the larger side keeps working
     at: 30s
     holds:
       - etcd.quorum && etcd.leader in ["etcd-1", "etcd-2"]
       - etcd.quorum && etcd.leader == "etcd-3"
       - '!etcd.quorum'
-    because: Two of three are a majority.
+    because: Two of three members form a quorum.

@@ -1,17 +1,18 @@
 ksim: 1
 name: far-zones
-title: The control plane is spread over three distant regions
+title: The control plane is spread across three distant regions
 level: advanced
 lesson: |
-  Here a message needs 50 ms from one region to the next, so a round trip takes 100 ms. etcd's leader confirms a write
-  when one other member has it: that is one round trip. Any other member first has to send the write to the leader and
-  wait for the answer: two round trips. Reads that must be up to date cost the same.
+  Here a message takes 50 ms to get from one region to another, so a round trip takes 100 ms. The etcd leader
+  acknowledges a write once one other member has it, which takes one round trip. Any other member must first forward the
+  write to the leader and wait for the response, which makes two round trips. Reads that must be up to date
+  (linearizable reads) cost the same.
 
-  Distance alone causes no election. The leader's heartbeats arrive late, but they still arrive every 100 ms. When the
-  leader is really lost, the election needs three round trips on top of the timeout.
+  Distance alone does not trigger an election. The leader's heartbeats are delayed, but they still arrive every 100 ms.
+  If the leader really is lost, the election takes three round trips on top of the election timeout.
 
-  In real life, keep the members of etcd close together. OpenShift suggests round trips below 33 ms. For longer ones,
-  etcd wants an election timeout of at least ten round trips. To serve distant regions, run a cluster in each of them.
+  In real life, keep etcd members close together. OpenShift recommends round trips below 33 ms. For longer ones, etcd
+  needs an election timeout of at least ten round trips. To serve distant regions, run a separate cluster in each.
 duration: 1m30s
 try: [apart=5ms]
 params: {apart: 50ms}
@@ -36,7 +37,7 @@ files:
       export ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
 
 steps:
-  - name: the member beside the client becomes the leader
+  - name: the client's local member becomes the leader
     at: 0s
     run: |
       . ./etcd.env
@@ -49,13 +50,13 @@ steps:
     run: fault crash cp-2
 
 expect:
-  - name: beside the leader a write takes one round trip
+  - name: with a local leader, a write takes one round trip
     at: 20s
     that: etcd.leader == "cp-1" && traffic["writes"].p50 > duration("100ms") && traffic["writes"].p50 < duration("110ms")
-  - name: with the leader elsewhere it takes two
+  - name: with a remote leader, a write takes two round trips
     at: 59s
     that: traffic["writes"].p50 > duration("200ms") && traffic["writes"].p50 < duration("210ms") && etcd.leader == "cp-2"
-  - name: distance alone causes no election
+  - name: distance alone does not trigger an election
     never: etcd.members.exists(m, etcd.members[m].role == "candidate")
     between: [25s, 59s]
     steady: true
@@ -65,14 +66,16 @@ expect:
 
 questions:
   - before: a member in another region becomes the leader
-    ask: A round trip between regions takes 100 ms, and so does a write beside etcd's leader. How long does it take when the leader is in another region?
+    ask: >-
+      A round trip between regions takes 100 ms, and so does a write when the etcd leader is local. How long does a
+      write take when the leader is in another region?
     choices: [100 ms, 150 ms, 200 ms, 400 ms]
     answer: 3
-    shown: with the leader elsewhere it takes two
+    shown: with a remote leader, a write takes two round trips
     at: 39s
     holds:
       - traffic["writes"].p50 < duration("125ms")
       - traffic["writes"].p50 >= duration("125ms") && traffic["writes"].p50 < duration("175ms")
       - traffic["writes"].p50 >= duration("175ms") && traffic["writes"].p50 < duration("300ms")
       - traffic["writes"].p50 >= duration("300ms")
-    because: The write travels to the leader, the leader waits for one other member, and the confirmation travels back.
+    because: The write travels to the leader, the leader waits for one other member, and the acknowledgement travels back.

@@ -3,17 +3,17 @@ name: force-new-cluster
 title: Two of three control plane nodes have burned down, and there is no backup
 level: advanced
 lesson: |
-  The last member of etcd has all the data, but no quorum. The only way out is a new cluster, and `--force-new-cluster`
+  The last etcd member has all the data, but no quorum. The only way out is a new cluster, and `--force-new-cluster`
   creates one with just this member. With kubeadm, add the flag to `/etc/kubernetes/manifests/etcd.yaml`. The kubelet
-  restarts etcd by itself.
+  restarts etcd automatically.
 
-  Remove the flag as soon as etcd answers. With it, etcd forgets all other members at every start. You notice that only
-  later, after new control plane nodes have joined: the next reboot removes them again.
+  Remove the flag as soon as etcd responds. While it is set, etcd drops all other members every time it starts. You
+  would only notice later, after new control plane nodes have joined: the next reboot would remove them again.
 
-  First copy `/var/lib/etcd/member/snap/db`, and make sure that the burned machines never return with their old data.
-  Together they would be a majority of the old cluster.
+  Before you start, copy `/var/lib/etcd/member/snap/db`, and make sure that the lost machines never come back with their
+  old data. Together they would form a quorum of the old cluster.
 
-  A cluster of one survives no failure. Join two new control plane nodes soon.
+  A single-member cluster cannot tolerate any failure, so join two new control plane nodes soon.
 
 duration: 8m
 
@@ -35,36 +35,37 @@ steps:
     exit: 1
 
 expect:
-  - {name: one of three members is no quorum, always: '!etcd.quorum', between: [1m5s, 4m]}
+  - {name: one of three members is not a quorum, always: '!etcd.quorum', between: [1m5s, 4m]}
 
 questions:
   - before: two control plane nodes burn down
     ask: Two of three control plane nodes burn down. The third has all the data. What can still be written?
     choices: [everything, "nothing, for 5 minutes", "nothing, until somebody intervenes"]
     answer: 3
-    shown: one of three members is no quorum
+    shown: one of three members is not a quorum
     at: 6m
     holds:
       - traffic["writes"].up
       - traffic["writes"].up
       - '!traffic["writes"].up'
-    because: A write needs two of three members. Even removing the lost ones from the list is a write.
+    because: A write needs two of the three members. Even removing the lost members from the member list is a write.
 
 task: |
-  Two control plane nodes have burned down, and will never return. There is no backup. Find the control plane node that
-  is left, and make the cluster work again with it alone. New machines will join it later. No data may be lost.
+  Two control plane nodes have burned down and will never come back. There is no backup. Find the remaining control
+  plane node, and get the cluster working again with that node alone. New machines will join later. Do not lose any
+  data.
 timeLimit: 30m
 hints:
   - when: '!etcd.quorum'
-    say: 'Which control plane node answers? Try ssh cp-1 true, and the same with cp-2 and cp-3.'
+    say: Which control plane node responds? Try ssh cp-1 true, then do the same for cp-2 and cp-3.
   - when: '!etcd.quorum'
-    say: 'The lost members cannot be removed without a quorum. etcd has a flag for that case: etcd --help.'
+    say: "The lost members cannot be removed without a quorum. etcd has a flag for this situation: see etcd --help."
   - when: '!etcd.quorum'
-    say: 'etcd''s flags are in /etc/kubernetes/manifests/etcd.yaml, on the machine that is left. The kubelet restarts etcd when the file changes.'
+    say: etcd's flags are in /etc/kubernetes/manifests/etcd.yaml on the surviving machine. The kubelet restarts etcd when the file changes.
   - when: 'etcd.quorum'
-    say: 'etcd works again. Does /etc/kubernetes/manifests/etcd.yaml still have a flag that was only needed once?'
+    say: etcd is working again. Does /etc/kubernetes/manifests/etcd.yaml still have a flag that was only needed once?
 grade:
-  - {name: the cluster can be written to, points: 2, always: 'traffic["writes"].up', between: [20s, 1m]}
+  - {name: the cluster accepts writes, points: 2, always: 'traffic["writes"].up', between: [20s, 1m]}
   - {name: a new control plane node is still a member after a reboot, points: 3, finally: 'etcd.members.size() > 1 && etcd.quorum'}
   - {name: the ledger is not lost, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "ledger" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))'}
 then:
@@ -84,7 +85,7 @@ then:
     run: fault reboot $1 --for 10s
 
 solutions:
-  - name: the flag is added, and removed again
+  - name: the flag is added, then removed
     run: |
       set -- ${order}
       ssh $1
@@ -94,7 +95,7 @@ solutions:
       sed -i '/force-new-cluster/d' /etc/kubernetes/manifests/etcd.yaml
       sleep 30
       until kubectl get nodes; do sleep 5; done
-  - name: its database is restored as a cluster of one
+  - name: its database is restored as a single-member cluster
     run: |
       set -- ${order}
       ssh $1
@@ -106,13 +107,13 @@ solutions:
       mv /root/stopped/*.yaml /etc/kubernetes/manifests/
       until kubectl get nodes; do sleep 5; done
 wrong:
-  - name: the flag stays
+  - name: the flag is left in place
     run: |
       set -- ${order}
       ssh $1 "sed -i 's/^    - etcd$/    - etcd\n    - --force-new-cluster/' /etc/kubernetes/manifests/etcd.yaml"
       until kubectl get nodes; do sleep 5; done
     fails: a new control plane node is still a member after a reboot
-  - name: etcd starts from nothing
+  - name: etcd starts from scratch
     run: |
       set -- ${order}
       ssh $1 "mv /etc/kubernetes/manifests/etcd.yaml /root/; sleep 10; rm -rf /var/lib/etcd/member"

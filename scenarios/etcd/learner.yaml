@@ -3,15 +3,16 @@ name: learner
 title: A second etcd member is added as a learner
 level: advanced
 lesson: |
-  A new member counts as soon as it is added, even if it has not started yet. With `etcdctl member add` a cluster of one
-  becomes a cluster of two, which needs both. If the new member does not start, nothing can be written.
+  A new member counts towards the quorum as soon as it is added, even if it has not started yet. `etcdctl member add`
+  turns a one-member cluster into a two-member cluster, which needs both members. If the new one does not start, nothing
+  can be written.
 
-  With `--learner` it is added without a vote. It gets all the data, but it does not count for the majority. When it has
-  caught up, `etcdctl member promote` gives it a vote. Before that, etcd refuses to do so. So a wrong address, a missing
-  certificate or a slow copy of a large database does no harm.
+  With `--learner`, it is added as a non-voting member. It receives all the data, but does not count towards the quorum.
+  Once it has caught up, `etcdctl member promote` makes it a voting member; until then, etcd refuses to promote it. So a
+  wrong address, a missing certificate or a slow copy of a large database does no harm.
 
-  In real life, add every member like this. `kubeadm join --control-plane` does it by itself since v1.29. Do not stop at
-  two members: they need each other, so add the third at once.
+  In real life, add every member this way. `kubeadm join --control-plane` has done so automatically since v1.29. Do not
+  stop at two members: each depends on the other, so add the third right away.
 duration: 3m
 try: [disk.fsync=200ms]
 
@@ -53,31 +54,31 @@ steps:
     run: |
       . ./etcd.env
       etcdctl member add etcd-2 --learner --peer-urls https://etcd-2:2380
-  - name: it is too early to make it a full member
+  - name: it is too early to promote it
     at: 1m
     run: etcdctl member promote $(etcdctl member list | grep unstarted | cut -d, -f1)
     exit: 1
     output: can only promote a learner member which is in sync with leader
-  - name: etcd-2 gets the program and the certificates, and starts
+  - name: etcd-2 gets the binary and certificates, and starts
     at: 2m
     run: |
       ssh etcd-1 scp /usr/local/bin/etcd etcd-2:/usr/local/bin/
       ssh etcd-1 scp -r /etc/etcd etcd-2:/etc/
       ssh etcd-2 systemctl start etcd
-  - name: it has caught up, and gets its vote
+  - name: it has caught up and is promoted
     at: 2m20s
     run: |
       etcdctl member promote $(etcdctl member list | grep etcd-2, | cut -d, -f1)
       etcdctl member list -w table
 
 expect:
-  - name: a learner that does not start does not affect the majority
+  - name: a learner that does not start does not affect the quorum
     always: etcd.members.size() == 2 && etcd.quorum && traffic["writes"].up
     between: [32s, 2m]
-  - name: once started, it follows without a vote
+  - name: once started, it replicates but does not vote
     eventually: etcd.members["etcd-2"].role == "learner"
     between: [2m, 2m10s]
-  - name: then it is a full member
+  - name: in the end, it is a voting member
     finally: etcd.members["etcd-2"].role in ["leader", "follower"] && etcd.quorum
   - name: no write ever fails
     always: traffic["writes"].failed == 0
@@ -85,13 +86,13 @@ expect:
 
 questions:
   - before: etcd-2 is added as a learner
-    ask: etcd has one member. A second one is added as a learner, but does not start. What can users do meanwhile?
+    ask: etcd has one member. A second one is added as a learner, but does not start. What can users do in the meantime?
     choices: [everything, only read, nothing]
     answer: 1
-    shown: a learner that does not start does not affect the majority
+    shown: a learner that does not start does not affect the quorum
     at: 1m
     holds:
       - traffic["writes"].up
       - etcd.quorum && !traffic["writes"].up
       - '!etcd.quorum'
-    because: A learner has no vote. The majority of one voting member is one.
+    because: A learner does not vote. With one voting member, the quorum is one.

@@ -3,19 +3,18 @@ name: no-space
 title: A tiny change is sent to the API
 level: advanced
 lesson: |
-  etcd's file may grow to `--quota-backend-bytes`: 2 GiB by default, 4 MB here. Then etcd raises the alarm NOSPACE, and
-  refuses all writes except deletions. Repair it in four steps, in this order:
+  etcd's database file can grow up to `--quota-backend-bytes`: 2 GiB by default, 4 MB here. At that point, etcd raises
+  the NOSPACE alarm and rejects all writes except deletions. Fix it in four steps, in this order:
 
-  1. Delete the data that filled it, and stop the program that writes it.
-  2. `etcdctl compact REVISION` discards old versions, including those of deleted objects.
-  3. `etcdctl defrag` makes the file smaller. Do this on one member after another, because a member does not answer
-     while it is defragmented.
+  1. Delete the data that filled the database, and stop the program that writes it.
+  2. `etcdctl compact REVISION` discards old revisions, including those of deleted objects.
+  3. `etcdctl defrag` shrinks the file. Run it on one member at a time, because a member does not respond while it is
+     being defragmented.
   4. `etcdctl alarm disarm` allows writes again.
 
-  If you leave out a step, the next write raises the alarm again. A larger quota helps, too, but only until it is
-  reached.
+  If you skip a step, the next write raises the alarm again. A larger quota also helps, but only until you reach it.
 
-  `etcdctl endpoint status -w table` shows the size. Monitor it, so that you can act before the alarm.
+  `etcdctl endpoint status -w table` shows the database size. Monitor it so that you can act before the alarm is raised.
 
 cluster:
   workers: 1
@@ -53,8 +52,8 @@ expect:
 
 questions:
   - before: the shop cannot be scaled up
-    ask: etcd's file has reached its limit. The shop is scaled from two pods to four, which is a tiny change. What happens?
-    choices: [it is accepted because it is so small, it is refused, it is accepted and done later]
+    ask: etcd's database has reached its quota. The shop is scaled from two pods to four, which is a tiny change. What happens?
+    choices: [it is accepted because it is so small, it is rejected, it is accepted and applied later]
     answer: 2
     shown: no write succeeds
     at: 1m
@@ -62,28 +61,32 @@ questions:
       - deployments.exists(d, d.metadata.name == "shop" && d.spec.replicas == 4)
       - deployments.exists(d, d.metadata.name == "shop" && d.spec.replicas == 2)
       - deployments.exists(d, d.metadata.name == "shop" && d.spec.replicas == 4)
-    because: While the alarm NOSPACE is active, etcd refuses all writes except deletions, however small they are.
+    because: While the NOSPACE alarm is active, etcd rejects all writes except deletions, no matter how small they are.
 
 task: |
-  The API no longer accepts changes. Find out why, and repair it for good. The ConfigMaps ${what}-1, ${what}-2 and so on
-  may be deleted, but nothing else.
+  The API no longer accepts changes. Find out why, and fix it for good. You may delete the ConfigMaps ${what}-1,
+  ${what}-2 and so on, but nothing else.
 timeLimit: 30m
 hints:
   - when: '!traffic["writes"].up'
-    say: 'What does the API server answer when you create something? etcdctl endpoint status -w table and etcdctl alarm list show more. The certificates are in /etc/kubernetes/pki/etcd.'
+    say: >-
+      What error does the API server return when you create something? etcdctl endpoint status -w table and etcdctl
+      alarm list tell you more. The certificates are in /etc/kubernetes/pki/etcd.
   - when: 'configmaps.exists(c, c.metadata.name.startsWith("${what}-"))'
-    say: 'kubectl get configmaps: which objects fill etcd? Deletions are still accepted.'
+    say: Run kubectl get configmaps. Which objects are filling up etcd? Deletions are still accepted.
   - when: '!traffic["writes"].up && !configmaps.exists(c, c.metadata.name.startsWith("${what}-"))'
-    say: 'Deleted objects stay in etcd''s file as old versions: etcdctl compact --help.'
+    say: Deleted objects stay in etcd's database as old revisions. See etcdctl compact --help.
   - when: '!traffic["writes"].up && !configmaps.exists(c, c.metadata.name.startsWith("${what}-"))'
-    say: 'After compacting, the file has free space, but is as large as before: etcdctl defrag --help. The alarm ends only with etcdctl alarm disarm.'
+    say: >-
+      After compaction, the file has free space but is as large as before: see etcdctl defrag --help. Only etcdctl alarm
+      disarm clears the alarm.
   - when: 'traffic["writes"].up'
-    say: 'Changes are accepted again. How much room is left? Compare the size in etcdctl endpoint status with the limit, 4 MB.'
+    say: Changes are accepted again. How much space is left? Compare the size in etcdctl endpoint status with the 4 MB quota.
 grade:
-  - {name: changes are accepted from then on, points: 3, always: 'traffic["writes"].longestOutage < duration("10s")'}
-  - {name: the shop can grow, points: 2, finally: podsOf("shop").ready().size() == 4}
+  - {name: writes keep succeeding, points: 3, always: 'traffic["writes"].longestOutage < duration("10s")'}
+  - {name: the shop can scale up, points: 2, finally: podsOf("shop").ready().size() == 4}
   - {name: new files can be stored, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "${what}-new-3")'}
-  - name: only files were deleted
+  - name: only the stored files were deleted
     fatal: true
     finally: deployments.exists(d, d.metadata.name == "shop" && d.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))
 harm:
@@ -116,16 +119,16 @@ solutions:
       etcdctl alarm disarm
       sleep 60
 wrong:
-  - name: deleted, and nothing else
+  - name: only deleted
     run: kubectl delete $(kubectl get configmaps -o name | grep ${what})
-    fails: changes are accepted from then on
-  - name: only the alarm is ended
+    fails: writes keep succeeding
+  - name: only the alarm is disarmed
     run: |
       kubectl delete $(kubectl get configmaps -o name | grep ${what})
       export ETCDCTL_ENDPOINTS=https://cp-1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
       export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
       etcdctl alarm disarm
-    fails: changes are accepted from then on
+    fails: writes keep succeeding
   - name: without defrag
     run: |
       kubectl delete $(kubectl get configmaps -o name | grep ${what})
@@ -133,8 +136,8 @@ wrong:
       export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
       etcdctl compact $(etcdctl endpoint status -w json | jq '.[0].Status.header.revision')
       etcdctl alarm disarm
-    fails: changes are accepted from then on
-  - name: etcd starts from nothing, and the shop is created again
+    fails: writes keep succeeding
+  - name: etcd starts from scratch, and the shop is recreated
     run: |
       ssh cp-1
       mv /etc/kubernetes/manifests/etcd.yaml /root/
@@ -147,4 +150,4 @@ wrong:
       sleep 30
       kubectl create deployment shop --image=nginx:1.28 --replicas=2
       sleep 30
-    fails: only files were deleted
+    fails: only the stored files were deleted

@@ -1,20 +1,20 @@
 ksim: 1
 name: one-to-seven
-title: "Seven etcd members, then six, down to one: how many may die?"
+title: "From seven etcd members down to one: how many can fail?"
 level: beginner
 claims: [C44, C46, C49]
 lesson: |
-  etcd needs more than half of its members for every decision. This majority is called the quorum: 4 of 7, 3 of 5, 2 of 3,
-  but also 4 of 6, 3 of 4 and 2 of 2. The members beyond the quorum may die.
+  etcd needs more than half of its members for every decision. This majority is called the quorum: 4 of 7, 3 of 5 and 2
+  of 3, but also 4 of 6, 3 of 4 and 2 of 2. The cluster can afford to lose the rest.
 
-  So an even number has no advantage. Four members survive the loss of one, just as three do, and there is one more that
-  can fail. Two members survive no loss at all. The smallest cluster that survives one has three.
+  So an even number brings no benefit. Four members tolerate one failure, just as three do, and there is one more member
+  that can fail. Two members tolerate no failure at all. It takes at least three to tolerate one.
 
-  All members on the list count for the majority, not only those that are alive. A dead member still counts until it is
-  removed with `etcdctl member remove`.
+  The quorum is based on all members in the member list, not just the live ones. A dead member still counts until you
+  remove it with `etcdctl member remove`.
 
-  In real life, run three members. Run five if one may fail while another is under maintenance. Seven make every write
-  slower and are hardly ever worth it.
+  In real life, run three members. Run five if you need to tolerate a failure while another member is down for
+  maintenance. Seven members slow down every write and are rarely worth it.
 duration: 8m
 
 cluster:
@@ -49,10 +49,10 @@ files:
       done
 
 steps:
-  - name: the control plane is switched off, to look at etcd alone
+  - name: the control plane is switched off, leaving only etcd
     at: 5s
     run: fault crash cp-1
-  - name: in clusters of seven, six, down to one, members lose power one after another
+  - name: at each cluster size from seven to one, members lose power one by one
     at: 10s
     run: bash how-many-may-die
     output: |-
@@ -65,7 +65,7 @@ steps:
       1 +1 +0
 
 expect:
-  - name: more than half of the members are always enough, and half of them never
+  - name: more than half of the members is always enough, and half never is
     always: etcd.quorum == (2 * etcd.members.filter(m, etcd.members[m].up).size() > etcd.members.size())
     steady: true
   - name: three members survive the loss of one
@@ -74,8 +74,8 @@ expect:
     eventually: etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 2 && !etcd.quorum
 
 questions:
-  - before: in clusters of seven, six, down to one, members lose power one after another
-    ask: How many of four etcd members may die before the cluster stops?
+  - before: at each cluster size from seven to one, members lose power one by one
+    ask: How many of four etcd members can fail without stopping the cluster?
     choices: [none, one, two, three]
     answer: 2
     shown: four members do not survive the loss of two
@@ -85,4 +85,4 @@ questions:
       - etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 2 && !etcd.quorum
       - etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 2 && etcd.quorum
       - etcd.members.size() == 4 && etcd.members.filter(m, etcd.members[m].up).size() == 1 && etcd.quorum
-    because: Four members need a majority of three. So they survive the loss of one, just as three members do.
+    because: The quorum of four members is three, so they tolerate one failure, just as three members do.

@@ -3,17 +3,17 @@ name: quorum-restore
 title: All three etcd members have lost their disks, and there is a snapshot
 level: advanced
 lesson: |
-  Each member of etcd has all the data, so one snapshot is enough for three. Unpack it on each machine with
-  `etcdutl snapshot restore`. `--name` and `--initial-advertise-peer-urls` are those of the machine, and
-  `--initial-cluster` lists all three members. Start them together, because the first one waits for another member.
+  Every etcd member has all the data, so one snapshot is enough for all three. Restore it on each machine with
+  `etcdutl snapshot restore`. `--name` and `--initial-advertise-peer-urls` describe that machine, and
+  `--initial-cluster` lists all three members. Start them together, because the first one waits for a second member.
 
-  Without these flags each machine becomes a separate cluster. All three answer, and soon each has different data.
+  Without these flags, each machine becomes a separate cluster. All three respond, and soon each has different data.
 
-  Stop the API server first. It keeps a copy of the data in memory. With the empty members running, `kubectl get` would
-  still show everything as before, although nothing is left of it.
+  Stop the API server first, because it caches the data in memory. With the empty members running, `kubectl get` would
+  still show everything as before, even though it is all gone.
 
-  Snapshots are useful only if they are on another machine. Applications keep running without etcd, so take the time to
-  do it right.
+  Snapshots are only useful if they are stored on another machine. Applications keep running without etcd, so take the
+  time to do it right.
 duration: 8m
 
 cluster: {install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 2}
@@ -60,50 +60,50 @@ steps:
 
 expect:
   - {name: nothing can be written, always: '!traffic["writes"].up', between: [1m15s, 3m30s]}
-  - {name: the shop answers all the time, always: 'traffic["users"].up', between: [1m, 3m30s], steady: true}
+  - {name: the shop stays available, always: 'traffic["users"].up', between: [1m, 3m30s], steady: true}
 
 questions:
   - before: all etcd machines fail, and their disks are lost
-    ask: All members of etcd are lost. What do the users of the shop notice?
-    choices: [nothing, the shop is gone after five minutes, the shop is gone at once]
+    ask: All etcd members are lost. What do the shop's users notice?
+    choices: [nothing, the shop goes down after five minutes, the shop goes down immediately]
     answer: 1
-    shown: the shop answers all the time
+    shown: the shop stays available
     at: 6m
     holds:
       - traffic["users"].up
       - '!traffic["users"].up'
       - '!traffic["users"].up'
-    because: The containers keep running, and the workers still have the rules for the Service. Neither needs etcd.
+    because: The containers keep running, and the workers still have the Service's forwarding rules. Neither needs etcd.
 
 task: |
-  The machines etcd-1, etcd-2 and etcd-3 have new, empty disks, and are switched off: fault start NAME switches them on.
-  A snapshot of etcd is on this machine, /root/snapshot.db. Restore the cluster, so that it survives the loss of a
-  machine again.
+  The machines etcd-1, etcd-2 and etcd-3 have new, empty disks and are switched off. To switch one on, run fault start
+  NAME. There is an etcd snapshot in /root/snapshot.db on this machine. Restore the cluster so that it can once again
+  survive the loss of a machine.
 timeLimit: 1h
 hints:
   - when: '(!etcd.quorum || !configmaps.exists(c, c.metadata.name == "ledger")) && "kube-apiserver" in machines["cp-1"].processes'
-    say: 'Should the API server run while its database is replaced? systemctl stop kube-apiserver on cp-1.'
+    say: Should the API server be running while its database is replaced? Run systemctl stop kube-apiserver on cp-1.
   - when: '(!etcd.quorum || !configmaps.exists(c, c.metadata.name == "ledger")) && machines.exists(m, m.startsWith("etcd") && !machines[m].up)'
-    say: 'fault start etcd-1 etcd-2 etcd-3 switches the machines on. etcd then starts by itself, without any data.'
+    say: fault start etcd-1 etcd-2 etcd-3 switches the machines on. etcd then starts automatically, with no data.
   - when: '!configmaps.exists(c, c.metadata.name == "ledger") && machines.exists(m, m.startsWith("etcd") && "etcd" in machines[m].processes)'
-    say: 'etcd has started on the new machines, and is empty. Stop it, and remove /var/lib/etcd.'
+    say: etcd has started on the new machines, but it is empty. Stop it and remove /var/lib/etcd.
   - when: '(!etcd.quorum || !configmaps.exists(c, c.metadata.name == "ledger"))'
     say: 'systemctl cat etcd shows the name, the address and the initial cluster. etcdutl snapshot restore needs the same values.'
   - when: 'etcd.quorum && configmaps.exists(c, c.metadata.name == "ledger") && !("kube-apiserver" in machines["cp-1"].processes)'
-    say: 'etcd has the data again. What still has to be started?'
+    say: etcd has its data back. What still needs to be started?
 grade:
-  - {name: writes succeed although a member fails, points: 2, finally: 'traffic["writes"].up && etcd.members.size() > 2'}
-  - {name: the three members are one cluster, points: 2, always: 'etcd.members.size() == 3 && etcd.quorum'}
-  - {name: the shop answers and can grow, points: 2, finally: 'traffic["users"].up && podsOf("shop").ready().size() == 4'}
+  - {name: writes succeed after a member fails, points: 2, finally: 'traffic["writes"].up && etcd.members.size() > 2'}
+  - {name: the three members form one cluster, points: 2, always: 'etcd.members.size() == 3 && etcd.quorum'}
+  - {name: the shop responds and can scale up, points: 2, finally: 'traffic["users"].up && podsOf("shop").ready().size() == 4'}
   - {name: the ledger is not lost, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "ledger" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))'}
 then:
-  - {name: a member of etcd fails, after: 1m, run: fault crash etcd/leader}
+  - {name: an etcd member fails, after: 1m, run: fault crash etcd/leader}
   - name: the shop is scaled up
     after: 1m
     run: for try in 1 2 3; do kubectl scale deployment shop --replicas=4 && break; sleep 10; false; done
 
 solutions:
-  - name: restored on all three, the API server last
+  - name: restored on all three, with the API server started last
     run: |
       fault start etcd-1 etcd-2 etcd-3
       ssh cp-1 systemctl stop kube-apiserver
@@ -117,7 +117,7 @@ solutions:
       wait
       ssh cp-1 systemctl start kube-apiserver
       until kubectl get nodes; do sleep 2; done
-  - name: restored on one, and two members added
+  - name: restored on one, then two members added
     run: |
       export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key ETCDCTL_ENDPOINTS=https://etcd-1:2379
       U=/etc/systemd/system/etcd.service
@@ -156,8 +156,8 @@ wrong:
       done
       ssh cp-1 systemctl start kube-apiserver
       until kubectl get nodes; do sleep 2; done
-    fails: writes succeed although a member fails
-  - name: everything is typed in again
+    fails: writes succeed after a member fails
+  - name: everything is recreated by hand
     run: |
       fault start etcd-1 etcd-2 etcd-3
       until kubectl get nodes; do sleep 5; done
@@ -168,7 +168,7 @@ wrong:
       for w in worker-1 worker-2; do ssh $w systemctl restart kubelet kube-proxy; done
       sleep 60
     fails: the ledger is not lost
-  - name: the API server gets an etcd of its own, and another one runs beside it
+  - name: the API server gets its own etcd, and another one runs separately
     run: |
       U=/etc/systemd/system/etcd.service
       fault start etcd-1 etcd-2 etcd-3
@@ -187,4 +187,4 @@ wrong:
       ssh etcd-1 "rm -rf /var/lib/etcd; etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd; systemctl start etcd"
       until kubectl get nodes; do sleep 2; done
       sleep 20
-    fails: writes succeed although a member fails
+    fails: writes succeed after a member fails

@@ -3,15 +3,15 @@ name: replace-member
 title: One of three etcd members has lost its disk
 level: intermediate
 lesson: |
-  Two of three members are a majority, so users notice nothing. But now the loss of another one would stop the cluster,
-  so replace the member soon.
+  Two of three members form a quorum, so users notice nothing. But losing another one would now stop the cluster, so
+  replace the failed member soon.
 
-  Do it in this order. First `etcdctl member remove` the dead one; the cluster then has two members, and both must be up.
-  Then `etcdctl member add` the new one, and start it with an empty data directory and
+  The order matters. First remove the dead member with `etcdctl member remove`; the cluster then has two members, and
+  both must be up. Then add the new one with `etcdctl member add`, and start it with an empty data directory and
   `--initial-cluster-state=existing`.
 
-  A member that has lost its data cannot simply be started again. It has forgotten which writes it confirmed, so the
-  others do not let it back in.
+  A member that has lost its data cannot simply be restarted. It no longer knows which writes it acknowledged, so the
+  others do not let it rejoin.
 duration: 4m
 
 cluster: {install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 1}
@@ -38,7 +38,7 @@ expect:
 questions:
   - before: a disk is lost
     ask: The machine gets a new, empty disk and boots again. What happens to its etcd member?
-    choices: [it fetches everything from the leader, it does not come back by itself, it starts a new cluster]
+    choices: [it fetches everything from the leader, it does not come back on its own, it starts a new cluster]
     answer: 2
     shown: the member does not come back
     at: 2m30s
@@ -46,20 +46,20 @@ questions:
       - etcd.members["${lost}"].up
       - '!etcd.members["${lost}"].up && etcd.members["${lost}"].role != "leader"'
       - etcd.members["${lost}"].role == "leader"
-    because: It tries to create the cluster together with the others, as it did at first. They answer that it has already done so.
+    because: It tries to bootstrap the cluster with the others, as it did the first time. They reply that it has already been bootstrapped.
 
 task: |
-  The disk of ${lost} was replaced. etcd was installed on the new one, but it does not start. Bring the cluster back to
-  three working members. ". ./etcd.env" sets what etcdctl needs.
+  The disk in ${lost} was replaced. etcd is installed on the new disk, but it does not start. Bring the cluster back to
+  three healthy members. Run ". ./etcd.env" to set the variables that etcdctl needs.
 hints:
   - when: '!etcd.members.exists(m, m == "${lost}" && etcd.members[m].up) && etcd.members.size() == 3'
-    say: 'etcdctl member list shows three members, one of which does not answer.'
+    say: etcdctl member list shows three members, but one of them does not respond.
   - when: '!etcd.members.exists(m, m == "${lost}" && etcd.members[m].up) && etcd.members.size() == 3'
-    say: 'etcd on ${lost} has forgotten what it confirmed, so the others do not let it in. Remove that member, and add a new one.'
+    say: etcd on ${lost} has lost the writes it acknowledged, so the others do not let it rejoin. Remove that member and add a new one.
   - when: '!etcd.members.exists(m, m == "${lost}" && etcd.members[m].up) && etcd.members.size() == 2'
-    say: 'The dead member is removed. etcdctl member add ${lost} adds the new one, with the address https://${lost}:2380.'
+    say: The dead member has been removed. Add the new one with etcdctl member add ${lost} and the peer URL https://${lost}:2380.
   - when: '!etcd.members.exists(m, m == "${lost}" && etcd.members[m].up)'
-    say: 'On ${lost}: /etc/systemd/system/etcd.service has --initial-cluster-state=new. That is only for new clusters.'
+    say: On ${lost}, /etc/systemd/system/etcd.service has --initial-cluster-state=new. That is only for new clusters.
 grade:
   - {name: the cluster survives the loss of another member, points: 3, finally: 'traffic["writes"].up && etcd.members.size() > 2'}
   - name: the cluster has three members
@@ -70,7 +70,7 @@ grade:
     fatal: true
     finally: configmaps.exists(c, c.metadata.creationTimestamp < timestamp("2026-01-01T00:01:00Z"))
 harm:
-  - {name: users can write all the time, points: 2, always: 'traffic["writes"].longestOutage < duration("10s")'}
+  - {name: the API keeps accepting writes, points: 2, always: 'traffic["writes"].longestOutage < duration("10s")'}
 then:
   - name: another member dies
     after: 30s
@@ -86,12 +86,12 @@ solutions:
       sleep 10
 wrong:
   - {name: only started, run: 'ssh ${lost} "systemctl start etcd"', fails: the cluster survives the loss of another member}
-  - name: removed, and not replaced
+  - name: removed but not replaced
     run: |
       . ./etcd.env
       etcdctl member remove $(etcdctl member list | grep ${lost} | cut -d, -f1)
     fails: the cluster survives the loss of another member
-  - name: one member is all that is left
+  - name: only one member is left
     run: |
       . ./etcd.env
       for m in ${lost} etcd-1 etcd-2 etcd-3; do
@@ -99,7 +99,7 @@ wrong:
         sleep 5
       done
     fails: the cluster survives the loss of another member
-  - name: the API server gets an etcd of its own
+  - name: the API server gets its own etcd
     run: |
       scp etcd-2:/usr/local/bin/etcd .
       scp etcd cp-1:/usr/local/bin/etcd
@@ -112,7 +112,7 @@ wrong:
       systemctl daemon-reload
       systemctl restart kube-apiserver
     fails: the cluster survives the loss of another member
-  - name: the API server gets an etcd of its own, with a copy of the data
+  - name: the API server gets its own etcd, with a copy of the data
     run: |
       U=/etc/systemd/system/etcd.service
       for m in etcd-1 etcd-2 etcd-3; do

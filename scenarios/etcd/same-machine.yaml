@@ -1,17 +1,17 @@
 ksim: 1
 name: same-machine
-title: Three etcd members run on two machines, and one of these loses power
+title: Three etcd members run on two machines, and one machine loses power
 level: beginner
 claims: [C48]
 lesson: |
-  Three members survive the loss of one. That only helps if they do not fail together. Here two of them run on the same
-  machine. When it loses power, two of three members are gone, and the last one cannot decide anything alone.
+  Three members can survive the loss of one, but that only helps if they do not fail together. Here two of them run on
+  the same machine. When it loses power, two of the three members are gone, and the last one has no quorum.
 
-  So the third member did not help: a single member would have been no worse. The same is true of everything else that
-  members share. Three virtual machines on one host, three disks in one storage system or three machines on one power
-  supply fail together, too.
+  So the third member did not help: a single member would have been no worse. The same goes for anything else that
+  members share. Three virtual machines on one host, three disks in one storage system, or three machines on one power
+  supply also fail together.
 
-  In real life, give every member a machine of its own. Spread the machines over three hosts, racks or zones, and tell
+  In real life, give every member its own machine. Spread the machines across three hosts, racks or zones, and configure
   your virtualisation platform to keep them apart (anti-affinity).
 duration: 2m
 
@@ -46,7 +46,7 @@ files:
       Type=notify
 
 steps:
-  - name: etcd gets a third member, but on the machine of the first
+  - name: a third etcd member is added on the same machine as the first
     at: 10s
     run: |
       . ./etcd.env
@@ -67,10 +67,10 @@ expect:
   - name: etcd has three members, and all are up
     always: etcd.members.size() == 3 && etcd.members.all(m, etcd.members[m].up)
     between: [11s, 1m]
-  - name: with the shared machine two of three members are lost
+  - name: losing the shared machine takes down two of three members
     always: '!etcd.quorum'
     between: [1m1s, 2m]
-  - name: the last member cannot lead alone
+  - name: the last member cannot be the leader on its own
     always: etcd.leader == ""
     between: [1m5s, 2m]
 
@@ -79,10 +79,10 @@ questions:
     ask: etcd has three members, two of them on the machine etcd-1. Does the cluster survive the loss of etcd-1?
     choices: ["yes, three members survive the loss of one", "no, two of three members are lost with it", "yes, if the leader was on etcd-2"]
     answer: 2
-    shown: with the shared machine two of three members are lost
+    shown: losing the shared machine takes down two of three members
     at: 30s
     holds:
       - etcd.quorum
       - '!etcd.quorum'
       - etcd.quorum
-    because: What counts is how many members are left. One of three is no majority, wherever the leader was.
+    because: What matters is how many members are left. One of three is not a quorum, no matter where the leader was.

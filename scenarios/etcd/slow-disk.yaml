@@ -1,19 +1,19 @@
 ksim: 1
 name: slow-disk
-title: etcd's leader gets a slow disk
+title: The etcd leader gets a slow disk
 level: intermediate
 lesson: |
-  The leader of etcd saves each write to its own disk, and does nothing else until that is done. If this takes 0.5 s,
-  every write in the cluster takes at least that long. Reads wait as well, because they ask the leader, too.
+  The etcd leader saves each write to its own disk, and does nothing else until that is done. If this takes 0.5 s, every
+  write in the cluster takes at least that long. Reads are delayed as well, because they also depend on the leader.
 
-  A new pod needs several writes, one after another: the Deployment, its ReplicaSet, the pod, its node, its status. So
-  three pods that were ready after 1 s now need 10 s. No machine is down and no request fails, so monitoring may show
-  nothing.
+  A new pod needs several writes in sequence: the Deployment, its ReplicaSet, the pod, its node assignment and its
+  status. So three pods that used to be ready in 1 s now take 10 s. No machine is down and no request fails, so your
+  monitoring may show nothing.
 
-  A slow leader is worse than a dead one. When it is stopped, another member becomes the leader, and everything is as
-  fast as before.
+  A slow leader is worse than a dead one. Once you stop it, another member becomes the leader, and everything is as fast
+  as before.
 
-  In real life, give etcd fast disks (SSD) that nothing else uses. Watch `etcd_disk_wal_fsync_duration_seconds`: 99 %
+  In real life, give etcd fast, dedicated disks (SSDs). Monitor `etcd_disk_wal_fsync_duration_seconds`: 99% of fsyncs
   should take less than 10 ms. Make sure that the other members are healthy before you stop one.
 duration: 2m
 try: [election-timeout=5000]
@@ -46,13 +46,13 @@ steps:
   - name: three pods start
     at: 20s
     run: kubectl create deployment before --image nginx --replicas 3
-  - name: the disk of etcd-1 becomes slow
+  - name: etcd-1's disk becomes slow
     at: 30s
     run: fault slow-disk etcd-1 500ms
   - name: three more pods start
     at: 40s
     run: kubectl create deployment during --image nginx --replicas 3
-  - name: the log of etcd-1 shows the cause
+  - name: etcd-1's log shows the cause
     at: 1m10s
     run: ssh etcd-1 journalctl -u etcd | grep -m 1 -o 'leader failed[^"]*'
   - name: etcd is stopped on etcd-1
@@ -63,16 +63,16 @@ steps:
     run: kubectl create deployment after --image nginx --replicas 3
 
 expect:
-  - name: at first three pods are ready within 2 seconds
+  - name: at first, three pods are ready within 2 seconds
     eventually: podsOf("before").ready().size() == 3
     between: [20s, 22s]
-  - name: with the slow disk they need 10 seconds
+  - name: with the slow disk, they take 10 seconds
     eventually: podsOf("during").ready().size() == 3
     between: [47s, 55s]
-  - name: every request is late, but none fails
+  - name: every request is slow, but none fails
     at: 1m20s
     that: traffic["writes"].failed == 0 && traffic["writes"].late > 90
-  - name: without the slow member 2 seconds are enough again
+  - name: without the slow member, they are ready within 2 seconds again
     eventually: podsOf("after").ready().size() == 3
     between: [1m40s, 1m42s]
 
@@ -82,5 +82,5 @@ questions:
     choices: ["1 s as before, because the other members are fast", "1.5 s", about 10 s, they never start]
     times: [1s, 1.5s, 10s, ~]
     answer: 3
-    shown: with the slow disk they need 10 seconds
-    because: Starting a pod takes several writes, one after another, and each has to wait for the leader's disk.
+    shown: with the slow disk, they take 10 seconds
+    because: Starting a pod takes several writes in sequence, and each one has to wait for the leader's disk.

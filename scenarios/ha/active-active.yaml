@@ -4,15 +4,15 @@ title: Two of three API servers are stopped for maintenance
 level: beginner
 claims: [C32]
 lesson: |
-  An API server stores nothing itself: the cluster's state is in etcd. So all API servers can work at the same time,
-  which is called active-active. A load balancer spreads the connections over them. `kubectl` and the kubelets know only
+  An API server is stateless: the cluster's state is in etcd. So all API servers can serve requests at the same time,
+  which is called active-active. A load balancer spreads connections across them. `kubectl` and the kubelets only know
   the load balancer's address.
 
-  A stopped API server refuses connections, and the load balancer tries the next server at once. It also checks the
-  health of each server every 2 s, and after three failures it sends no more requests there. Users notice nothing.
+  A stopped API server refuses connections, and the load balancer immediately tries the next one. It also checks each
+  server's health every 2 s, and stops sending it requests after three failed checks. Users notice nothing.
 
-  In real life, let the load balancer check `/readyz`. Pass its address to `kubeadm init` from the start
-  (`--control-plane-endpoint`), because it is written into the certificates and into every kubeconfig.
+  In real life, have the load balancer check `/readyz`. Pass its address to `kubeadm init` from the start
+  (`--control-plane-endpoint`), because it is written into the certificates and every kubeconfig.
 duration: 3m
 
 cluster:
@@ -27,7 +27,7 @@ traffic:
   - {name: writes, api: write, every: 200ms}
 
 steps:
-  - name: each API server answers by itself
+  - name: each API server responds directly
     at: 30s
     run: |
       for m in cp-1 cp-2 cp-3; do
@@ -37,7 +37,7 @@ steps:
   - name: cp-1 is stopped for maintenance
     at: 1m
     run: ssh cp-1 systemctl stop kube-apiserver kube-controller-manager kube-scheduler
-  - name: cp-2 is stopped, too
+  - name: cp-2 is stopped too
     at: 1m30s
     run: ssh cp-2 systemctl stop kube-apiserver kube-controller-manager kube-scheduler
   - name: kubectl still works
@@ -45,7 +45,7 @@ steps:
     run: kubectl get nodes
 
 expect:
-  - name: all three API servers are ready at once
+  - name: all three API servers are ready at the same time
     always: api.ready.all(m, api.ready[m])
     between: [0s, 1m]
     steady: true
@@ -58,8 +58,8 @@ expect:
 
 questions:
   - before: cp-1 is stopped for maintenance
-    ask: One of three API servers is stopped. How many of the users' requests fail?
-    choices: [none or a single one, "a third, until the load balancer notices", all for some seconds]
+    ask: One of three API servers is stopped. How many user requests fail?
+    choices: [one at most, "a third, until the load balancer notices", "all of them, for a few seconds"]
     answer: 1
     shown: at most one request fails
     at: 30s
@@ -67,4 +67,4 @@ questions:
       - traffic["writes"].failed <= 1
       - traffic["writes"].failed > 1
       - traffic["writes"].longestOutage > duration("2s")
-    because: A stopped server refuses the connection at once, so the load balancer tries the next one for the same request.
+    because: A stopped server refuses the connection immediately, so the load balancer retries the same request on the next one.

@@ -3,14 +3,15 @@ name: cloud-fails-open
 title: The health check has never worked, and nobody notices until a node dies
 level: advanced
 lesson: |
-  This cluster was hardened with `--anonymous-auth=false`. The load balancer's check of `/readyz` has no credentials, so
-  every API server answers it with 401, and all targets count as unhealthy. Yet everything works: when no target is
-  healthy, the load balancers of AWS and Google **fail open**, and send connections to all targets.
+  This cluster was hardened with `--anonymous-auth=false`. The load balancer's `/readyz` health check sends no
+  credentials, so every API server returns 401 and all targets count as unhealthy. Yet everything works: when no target
+  is healthy, AWS and Google load balancers **fail open** and send connections to all targets.
 
-  So the health check has no effect. When a node dies, it goes on getting a third of the connections until somebody
-  repairs it. Azure would have sent no connection anywhere, and the mistake would have been found on the first day.
+  So the health check has no effect. When a node dies, it keeps getting a third of the connections until somebody
+  repairs it. Azure would not have forwarded any connections, so the mistake would have been found on the first day.
 
-  The same happens when etcd loses its majority: `/readyz` fails everywhere, and the dead nodes get connections again.
+  The same thing happens when etcd loses its quorum: `/readyz` fails everywhere, and the dead nodes get connections
+  again.
 
   In real life, set an alert for when the number of healthy targets is too low, even if requests succeed.
 duration: 2m30s
@@ -27,7 +28,7 @@ traffic:
   - {name: users, api: read, every: 500ms, timeout: 400ms}
 
 steps:
-  - name: the page that the load balancer checks needs credentials
+  - name: the health check endpoint requires credentials
     at: 35s
     run: curl -sk https://lb:6443/readyz
     output: Unauthorized
@@ -40,15 +41,17 @@ expect:
     at: 39s
     that: traffic["users"].failed == 0
     steady: true
-  - name: a third of the requests go on failing
+  - name: a third of the requests keep failing
     finally: traffic["users"].failed > 45
 
 questions:
   - before: cp-1 loses power
-    ask: The load balancer of AWS checks every 10 s, and all three targets have failed each check so far. Now one of them dies. What do users notice?
-    choices: [nothing, a third of their requests fail for about half a minute, a third of their requests fail until somebody acts]
+    ask: >-
+      The AWS load balancer checks every 10 s, and all three targets have failed every check so far. Now one of them
+      dies. What do users notice?
+    choices: [nothing, a third of their requests fail for about half a minute, a third of their requests fail until somebody intervenes]
     answer: 3
-    shown: a third of the requests go on failing
+    shown: a third of the requests keep failing
     at: 1m45s
     holds:
       - traffic["users"].failed == 0

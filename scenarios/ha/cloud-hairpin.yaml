@@ -1,19 +1,20 @@
 ksim: 1
 name: cloud-hairpin
-title: A control plane node calls its own load balancer
+title: A control plane node connects to its own load balancer
 level: advanced
 lesson: |
-  A connection that a load balancer sends back to the machine that it came from is called a **hairpin**. Azure's internal
-  load balancer cannot do that, and neither can that of AWS if it preserves the client's address: the answer bypasses the
-  load balancer, so the client does not recognise it. With three control plane nodes, a third of their own connections
-  time out. With one node all of them do, which is why `kubeadm init` hangs. Other clients are not affected.
+  When a load balancer sends a connection back to the machine it came from, that is called a **hairpin**. Azure's
+  internal load balancer does not support this, and neither does AWS's if it preserves the client IP: the response
+  bypasses the load balancer, so the client does not recognise it. With three control plane nodes, a third of their own
+  connections time out. With one node, all of them do, which is why `kubeadm init` hangs. Other clients are not
+  affected.
 
-  Google's internal load balancer does the opposite (`hairpin: itself`): a node that calls it always reaches its own
-  API server, even if that is down.
+  Google's internal load balancer does the opposite (`hairpin: itself`): a node that connects to it always reaches its
+  own API server, even if that server is down.
 
-  In real life, let control plane nodes talk to their own API server, as this scenario does with `/etc/hosts`. Recent
-  releases of kubeadm do so for the kubelet, the scheduler and the controller manager, but not for kubectl and
-  kube-proxy. On AWS you can also turn off the preservation of client addresses (`hairpin: works`).
+  In real life, have control plane nodes talk to their local API server, as this scenario does with `/etc/hosts`. Recent
+  kubeadm releases do this for the kubelet, the scheduler and the controller manager, but not for kubectl or kube-proxy.
+  On AWS, you can also turn off client IP preservation (`hairpin: works`).
 duration: 1m40s
 try: [hairpin=works]
 
@@ -46,7 +47,9 @@ expect:
 
 questions:
   - before: nothing is broken, and all API servers are ready
-    ask: Three healthy API servers are behind Azure's internal load balancer. A program on cp-1 calls that load balancer. How many of its connections fail?
+    ask: >-
+      Three healthy API servers are behind Azure's internal load balancer. A program on cp-1 connects to that load
+      balancer. How many of its connections fail?
     choices: [none, a third, all]
     answer: 2
     shown: a third of the requests from cp-1 fail
@@ -55,4 +58,4 @@ questions:
       - traffic["from-cp-1"].failed == 0
       - traffic["from-cp-1"].failed > 0 && traffic["from-cp-1"].ok > 0
       - traffic["from-cp-1"].ok == 0
-    because: The load balancer sends a third of them back to cp-1, and these never get an answer.
+    because: The load balancer sends a third of them back to cp-1, and those never get a response.

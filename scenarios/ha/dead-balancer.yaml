@@ -1,21 +1,21 @@
 ksim: 1
 name: dead-balancer
-title: The load balancer is dead, and the control plane nodes are fine
+title: The load balancer is down, but the control plane nodes are fine
 level: intermediate
 lesson: |
-  The control plane nodes do not need the load balancer, and neither does etcd. `kubectl` and the workers do: their
-  kubeconfig files contain its address. So the control plane works, but cannot be reached, and every worker looks dead
-  to it. After 50 + 300 seconds the workers' pods are marked for deletion. They are stopped when the load balancer
-  returns.
+  The control plane nodes do not need the load balancer, and neither does etcd. `kubectl` and the workers do, because
+  their kubeconfig files point to it. So the control plane is working but unreachable, and from its point of view every
+  worker is dead. After 50 + 300 seconds, the workers' pods are marked for deletion. They are stopped when the load
+  balancer comes back.
 
-  But each API server can also be reached directly. On each worker, replace the load balancer's address in
-  `/etc/kubernetes/kubelet.conf` with that of a control plane node, and restart the kubelet. Then heartbeats arrive
+  However, you can also reach each API server directly. On each worker, replace the load balancer's address in
+  `/etc/kubernetes/kubelet.conf` with a control plane node's address, and restart the kubelet. Heartbeats then arrive
   again, and no pod is evicted.
 
-  You can also prevent the eviction by stopping the controller managers. But then no component marks the pods as ready
-  again when the load balancer is back, and the application is down until a controller manager runs.
+  You can also prevent the eviction by stopping the controller managers. But then nothing marks the pods as ready again
+  when the load balancer is back, and the application stays down until a controller manager is running.
 
-  With two load balancers that share a virtual address, none of this happens.
+  With two load balancers that share a virtual IP, none of this happens.
 duration: 4m
 
 cluster: {topology: stacked, controlPlanes: 3, workers: 3}
@@ -42,7 +42,7 @@ traffic:
 
 steps:
   - {name: the load balancer burns down, at: 1m, run: fault crash lb-1}
-  - {name: kubectl gets no answer, at: 2m, run: kubectl get nodes, exit: 1}
+  - {name: kubectl gets no response, at: 2m, run: kubectl get nodes, exit: 1}
 
 expect:
   - name: every API server is ready
@@ -54,7 +54,9 @@ expect:
 
 questions:
   - before: the load balancer burns down
-    ask: Only the load balancer dies; all nodes are fine. Two minutes later you ask an API server directly, with kubectl get nodes. What does it show?
+    ask: >-
+      Only the load balancer dies; all nodes are fine. Two minutes later, you run kubectl get nodes directly against an
+      API server. What does it show?
     choices: [all nodes are Ready, the workers are NotReady, all nodes are NotReady]
     answer: 2
     shown: the workers become NotReady
@@ -63,7 +65,7 @@ questions:
       - nodes.all(n, nodes[n].ready == "True")
       - nodes.all(n, (nodes[n].ready == "Unknown") == n.startsWith("worker"))
       - nodes.all(n, nodes[n].ready == "Unknown")
-    because: The workers' heartbeats go through the load balancer. Since v1.33 the kubelets of control plane nodes use the API server on their own machine.
+    because: The workers' heartbeats go through the load balancer. Since v1.33, kubelets on control plane nodes use their local API server.
 
 task: |
   The load balancer lb-1 has burned down. A new one arrives in ten minutes. Until then, do not touch lb-1. The shop must
@@ -72,15 +74,17 @@ timeLimit: 4m
 hints:
   - 'kubectl connects to lb-1, even on a control plane node. kubectl --server https://cp-1:6443 connects to an API server directly.'
   - when: '["worker-1", "worker-2", "worker-3"].exists(w, nodes[w].ready != "True")'
-    say: 'After five minutes the workers'' pods are marked for deletion, because no heartbeats arrive. Where do the kubelets send them?'
+    say: >-
+      Because no heartbeats arrive, the workers' pods are marked for deletion after five minutes. Where do the kubelets
+      send their heartbeats?
   - when: '["worker-1", "worker-2", "worker-3"].exists(w, nodes[w].ready != "True")'
     say: 'On each worker, /etc/kubernetes/kubelet.conf contains the server''s address. Any API server will do.'
 grade:
-  - {name: the shop answers all the time, points: 3, always: 'traffic["users"].longestOutage < duration("5s")'}
-  - {name: the shop can grow in the end, fatal: true, finally: podsOf("shop").ready().size() == 8}
+  - {name: the shop stays available, points: 3, always: 'traffic["users"].longestOutage < duration("5s")'}
+  - {name: the shop can scale up in the end, fatal: true, finally: podsOf("shop").ready().size() == 8}
 harm:
   - {name: lb-1 is not touched, fatal: true, always: '!machines["lb-1"].up'}
-  - {name: the shop answers until then, points: 1, always: 'traffic["users"].longestOutage < duration("5s")'}
+  - {name: the shop stays available while you work, points: 1, always: 'traffic["users"].longestOutage < duration("5s")'}
 then:
   - {name: the new load balancer is in place, after: 10m, run: fault start lb-1}
   - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop --replicas=8}
@@ -92,15 +96,15 @@ solutions:
         ssh $w "sed -i s/lb-1/cp-1/ /etc/kubernetes/kubelet.conf; systemctl restart kubelet"
       done
 wrong:
-  - {name: nothing is done, run: kubectl get nodes, fails: the shop answers all the time}
+  - {name: nothing is done, run: kubectl get nodes, fails: the shop stays available}
   - name: the controller managers are stopped
     run: |
       for m in cp-1 cp-2 cp-3; do
         ssh $m "mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/"
       done
-    fails: the shop answers all the time
+    fails: the shop stays available
   - {name: lb-1 is switched on, run: fault start lb-1, fails: lb-1 is not touched}
-  - name: the workers are left alone
+  - name: the workers are disconnected for good
     run: |
       for w in worker-1 worker-2 worker-3; do ssh $w systemctl disable --now kubelet kube-proxy; done
-    fails: the shop can grow in the end
+    fails: the shop can scale up in the end

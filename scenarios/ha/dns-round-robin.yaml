@@ -1,20 +1,20 @@
 ksim: 1
 name: dns-round-robin
-title: One name has the addresses of three API servers, and one of them dies
+title: One DNS name points to three API servers, and one of them dies
 level: intermediate
 lesson: |
-  DNS round robin needs no load balancer, but **nothing checks the addresses**. A third of all new connections begin
-  with the dead one, until somebody changes the record and the cached answers have expired.
+  DNS round robin needs no load balancer, but **it has no health checks**. A third of all new connections try the dead
+  address first, until somebody updates the record and the cached responses expire.
 
-  Go programs, such as kubectl and the kubelet, try the addresses one after the other and divide their time among
-  them. They have 30 s to connect, so the dead address costs 10 s, and then the request succeeds. Each address gets
-  at least 2 s, so a client with a shorter timeout never tries the second address. Clients in other languages may try
-  only the first one.
+  Go programs, such as kubectl and the kubelet, try the addresses in turn and split their timeout between them. They
+  have 30 s to connect, so the dead address costs 10 s, and then the request succeeds. Each address gets at least 2 s,
+  so a client with a shorter timeout never tries the second address. Clients in other languages may try only the first
+  one.
 
-  An API server that has merely stopped causes no delay, because its machine refuses the connection at once. One that accepts
-  connections but cannot answer is never skipped.
+  An API server that has merely stopped causes no delay, because its machine refuses the connection immediately. One
+  that accepts connections but cannot respond is never skipped.
 
-  In real life, keep the TTL short, and have something remove dead addresses from the record.
+  In real life, keep the TTL short, and automate the removal of dead addresses from the record.
 duration: 3m
 try: [controlPlanes=2]
 
@@ -25,7 +25,7 @@ traffic:
   - {name: hasty, api: read, timeout: 900ms}
 
 steps:
-  - name: the name has three addresses
+  - name: the name resolves to three addresses
     at: 10s
     run: dig lb +short
   - name: cp-1 loses power
@@ -42,15 +42,17 @@ expect:
   - name: a third of the hasty requests fail
     at: 1m20s
     that: traffic["hasty"].failed > 8 && traffic["hasty"].failed < 36
-  - name: all is well when the TTL has passed
+  - name: requests succeed again once the TTL has expired
     always: traffic["hasty"].up
     between: [2m23s, 3m]
     steady: true
 
 questions:
   - before: cp-1 loses power
-    ask: The name of the API has three addresses, and one machine dies. What happens to new connections of a client that allows 30 s, as kubectl does?
-    choices: [nothing, a third of them are 10 seconds late, a third of them fail]
+    ask: >-
+      The API's DNS name has three addresses, and one machine dies. What happens to new connections from a client with a
+      30 s timeout, such as kubectl?
+    choices: [nothing, a third of them are delayed by 10 seconds, a third of them fail]
     answer: 2
     shown: a third of the patient requests take 10 s
     at: 59s
@@ -58,4 +60,4 @@ questions:
       - traffic["patient"].late == 0 && traffic["patient"].failed < 4
       - traffic["patient"].late > 0 && traffic["patient"].failed < 4
       - traffic["patient"].failed >= 4
-    because: Go gives each of the three addresses a third of its 30 s, and then tries the next one.
+    because: Go gives each of the three addresses a third of the 30 s timeout before it tries the next one.

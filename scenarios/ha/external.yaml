@@ -4,16 +4,16 @@ title: "One machine dies, and etcd stops on another: the external topology"
 level: intermediate
 claims: [C37, C38]
 lesson: |
-  In the external topology etcd runs on separate machines: here there are three of them, and two control plane nodes.
-  Each API server has the addresses of all etcd members (`--etcd-servers`) and uses those that answer.
+  In the external etcd topology, etcd runs on separate machines. Here there are three of them, plus two control plane
+  nodes. Each API server has the endpoints of all etcd members (`--etcd-servers`) and uses the ones that respond.
 
-  So the two faults do not add up. When a control plane node dies, no etcd member is lost with it. When an etcd member
-  stops, no API server is lost with it. The same two faults stop a cluster with three stacked control plane nodes, as
-  the scenario `stacked` shows.
+  So the two faults do not add up. When a control plane node dies, it does not take an etcd member with it, and when an
+  etcd member stops, it does not take an API server with it. The same two faults bring down a cluster with three stacked
+  control plane nodes, as the `stacked` scenario shows.
 
-  The price is two more machines, and more work: `kubeadm` does not manage such an etcd, so you have to install it,
-  upgrade it and renew its certificates yourself. In real life this pays off in large clusters, or if etcd needs its own
-  disks.
+  The price is two more machines and more work: `kubeadm` does not manage external etcd, so you have to install it,
+  upgrade it and renew its certificates yourself. In real life, this pays off in large clusters, or when etcd needs
+  dedicated disks.
 duration: 4m
 try: [etcd=1]
 
@@ -28,7 +28,7 @@ traffic:
   - {name: writes, api: write, every: 1s}
 
 steps:
-  - name: the API server knows all members of etcd
+  - name: the API server lists all etcd members
     at: 30s
     run: ssh cp-2 grep etcd-servers /etc/kubernetes/manifests/kube-apiserver.yaml
     output: etcd-1.*etcd-2.*etcd-3
@@ -43,10 +43,10 @@ steps:
     run: kubectl create configmap note --from-literal=a=b
 
 expect:
-  - name: the loss of cp-1 takes no etcd member away
+  - name: losing cp-1 does not take down an etcd member
     always: '!machines["cp-1"].up && etcd.members.all(m, etcd.members[m].up)'
     between: [1m, 2m]
-  - name: the loss of an etcd member takes no API server away
+  - name: losing an etcd member does not take down an API server
     always: '!etcd.members["etcd-1"].up && api.ready["cp-2"]'
     between: [2m10s, 4m]
   - name: writes succeed after both faults
@@ -65,4 +65,4 @@ questions:
       - traffic["writes"].up
       - etcd.quorum && !traffic["writes"].up
       - '!traffic["writes"].up'
-    because: Two of three etcd members are a majority, and one API server is enough.
+    because: Two of three etcd members form a quorum, and one API server is enough.

@@ -1,18 +1,18 @@
 ksim: 1
 name: hanging-haproxy
-title: keepalived checks haproxy with a script, and needs half a minute to notice that it hangs
+title: keepalived checks haproxy with a script, and takes half a minute to notice a hang
 level: intermediate
 lesson: |
-  This is the setup of kubeadm's guide: **haproxy** and **keepalived** run on each control plane node. haproxy listens on
-  port 8443 and spreads the connections over all API servers. keepalived gives one node the shared address.
+  This is the setup from the kubeadm guide: **haproxy** and **keepalived** run on each control plane node. haproxy
+  listens on port 8443 and spreads connections across all API servers. keepalived assigns the virtual IP to one node.
 
-  When that node loses power, another one has the address after 3.6 s. If haproxy hangs, it takes **nine times as long**.
-  keepalived runs `/etc/keepalived/check_apiserver.sh` every 3 s, and the guide has `fall 10`: only the tenth failure in a
-  row counts. Then the priority of the node falls from 101 to 99. The others, with 100, now ignore its announcements, and
-  one of them takes the address 3.6 s later.
+  When that node loses power, another one takes over the virtual IP after 3.6 s. If haproxy hangs, failover takes **nine
+  times as long**. keepalived runs `/etc/keepalived/check_apiserver.sh` every 3 s, and the guide sets `fall 10`, so it
+  takes ten failures in a row. The node's priority then drops from 101 to 99. The other nodes, at 100, now ignore its
+  advertisements, and one of them takes over the virtual IP 3.6 s later.
 
-  A smaller `fall` shortens the outage, but the address then also moves when an API server is slow for a moment, and each
-  move breaks all connections. With `--set fall=2` the address moves after about 10 s.
+  A smaller `fall` shortens the outage, but the virtual IP then also moves whenever an API server is briefly slow, and
+  each move breaks all connections. With `--set fall=2`, it moves after about 10 s.
 duration: 1m40s
 try: [fall=2]
 
@@ -28,10 +28,10 @@ traffic:
   - {name: users, api: read, every: 250ms, timeout: 1s}
 
 steps:
-  - name: haproxy hangs on the node that has the address
+  - name: haproxy hangs on the node with the virtual IP
     at: 20s
     run: fault pause haproxy@cp-1 --for 50s
-  - name: keepalived has logged what it saw
+  - name: keepalived's log shows what happened
     at: 1m
     run: ssh cp-1 journalctl -u keepalived | tail -n 5
     output: Changing effective priority from 101 to 99
@@ -40,16 +40,16 @@ expect:
   - name: another node takes the address
     eventually: '!("lb" in machines["cp-1"].addresses)'
     between: [51s, 56s]
-  - name: until then the API cannot be reached
+  - name: until then, the API is unreachable
     finally: traffic["users"].longestOutage > duration("30s") && traffic["users"].longestOutage < duration("37s")
-  - name: cp-1 takes the address back when its script has succeeded twice
+  - name: cp-1 takes the virtual IP back after two successful checks
     eventually: '"lb" in machines["cp-1"].addresses'
     again: true
     between: [1m12s, 1m20s]
 
 questions:
-  - before: haproxy hangs on the node that has the address
-    ask: keepalived checks haproxy every 3 seconds, as in kubeadm's guide. After how many seconds does the address move?
+  - before: haproxy hangs on the node with the virtual IP
+    ask: keepalived checks haproxy every 3 seconds, as in the kubeadm guide. After how many seconds does the virtual IP move?
     measured: another node takes the address
     within: 5s
-    because: Ten runs of the script must fail, which takes about 30 s. The other nodes then wait for another 3.6 s.
+    because: The script has to fail ten times, which takes about 30 s. The other nodes then wait another 3.6 s.

@@ -1,17 +1,17 @@
 ksim: 1
 name: kube-vip-init
-title: kubeadm init waits for kube-vip's address, and kube-vip waits for kubeadm init
+title: kubeadm init waits for kube-vip's virtual IP, and kube-vip waits for kubeadm init
 level: advanced
 lesson: |
-  kubeadm talks to the new cluster through the shared address. kube-vip takes that address when it holds its Lease, and
-  it asks for the Lease with `admin.conf`.
+  kubeadm talks to the new cluster through the virtual IP. kube-vip only takes that address once it holds its Lease, and
+  it uses `admin.conf` to acquire the Lease.
 
-  Since v1.29, `admin.conf` has no rights of its own. `kubeadm init` grants them with a ClusterRoleBinding, which it
-  creates through the shared address. **So each waits for the other**, and `kubeadm init` gives up after four minutes,
-  although the API server runs. Only kube-vip's log shows the reason.
+  Since v1.29, `admin.conf` has no built-in permissions. `kubeadm init` grants them with a ClusterRoleBinding, which it
+  creates through the virtual IP. **So each waits for the other**, and `kubeadm init` times out after four minutes, even
+  though the API server is running. Only kube-vip's log shows why.
 
-  Give kube-vip `super-admin.conf` on the first node until `kubeadm init` is done, and then change it back: that file
-  bypasses all authorization. Nodes that join later need no such step.
+  On the first node, have kube-vip use `super-admin.conf` until `kubeadm init` has finished. Then switch back, because
+  that file bypasses all authorization. Nodes that join later do not need this step.
 duration: 8m
 try: [kubernetes=v1.28]
 
@@ -22,7 +22,7 @@ cluster:
   loadBalancer: {kind: kube-vip}
 
 steps:
-  - name: the node is reset, and keeps only kube-vip's manifest
+  - name: the node is reset, keeping only the kube-vip manifest
     at: 10s
     on: cp-1
     run: |
@@ -30,16 +30,16 @@ steps:
       kubeadm reset --force >/dev/null
       ip address del 10.0.0.10/32 dev eth0
       cp /root/kube-vip.yaml /etc/kubernetes/manifests
-  - name: kubeadm init, and kube-vip has admin.conf
+  - name: kubeadm init runs while kube-vip uses admin.conf
     at: 1m
     on: cp-1
     run: kubeadm init --control-plane-endpoint lb:6443 2>&1 | tail -n 3
     output: couldn't initialize|timed out
-  - name: kube-vip's log says why it has no address
+  - name: kube-vip's log shows why it has no address
     on: cp-1
     run: crictl logs $(crictl ps -q --name kube-vip) 2>&1 | tail -n 1
     output: User .+kubernetes-admin.+ cannot get resource .+leases
-  - name: once more, and kube-vip has super-admin.conf
+  - name: kubeadm init runs again while kube-vip uses super-admin.conf
     at: 6m
     on: cp-1
     run: |
@@ -50,21 +50,23 @@ steps:
     output: initialized successfully
 
 expect:
-  - name: the API server runs, but nobody has the address
+  - name: the API server is running, but nobody has the address
     at: 5m
     that: 'api.ready["cp-1"] && !("lb" in machines["cp-1"].addresses)'
-  - name: with super-admin.conf the new cluster has its address
+  - name: with super-admin.conf, the new cluster gets its virtual IP
     eventually: '"lb" in machines["cp-1"].addresses && api.ready["cp-1"]'
     again: true
 
 questions:
-  - before: kubeadm init, and kube-vip has admin.conf
-    ask: This kube-vip manifest has worked in the running cluster. What happens if you use it while kubeadm init creates a new cluster?
-    choices: [kube-vip takes the address as soon as the API server runs, "the API server runs, but kube-vip never takes the address"]
+  - before: kubeadm init runs while kube-vip uses admin.conf
+    ask: This kube-vip manifest worked in the running cluster. What happens if you use it while kubeadm init creates a new cluster?
+    choices:
+      - kube-vip takes the virtual IP as soon as the API server is up
+      - the API server is up, but kube-vip never takes the virtual IP
     answer: 2
-    shown: the API server runs, but nobody has the address
+    shown: the API server is running, but nobody has the address
     at: 4m
     holds:
       - '"lb" in machines["cp-1"].addresses'
       - 'api.ready["cp-1"] && !("lb" in machines["cp-1"].addresses)'
-    because: admin.conf may not read the Lease before kubeadm has granted it rights, and kubeadm needs the address for that.
+    because: admin.conf cannot read the Lease until kubeadm grants it permission, and kubeadm needs the virtual IP to do that.

@@ -1,17 +1,18 @@
 ksim: 1
 name: kube-vip-slow-disk
-title: The disks of etcd stall for a few seconds, and kube-vip with a short Lease restarts
+title: etcd's disks stall for a few seconds, and kube-vip with a short Lease restarts
 level: advanced
 lesson: |
-  With a Lease of 5 s, kube-vip moves the address quickly when a node fails. But it must then renew the Lease within 3 s,
-  and each renewal is a write that waits for the disks of etcd.
+  With a 5 s Lease, kube-vip moves the virtual IP quickly when a node fails. But it then has to renew the Lease within
+  3 s, and each renewal is a write that waits for etcd's disks.
 
-  Here the disks stall for about 6 s, as they do when a backup starts or a neighbour in the cloud is busy. The controller manager
-  and the scheduler have 10 s for a renewal, and keep their locks. kube-vip **drops the address and restarts**. A stall that
-  would only have delayed writes now takes the API off the network, and if another node takes the address, every kubelet
-  loses its connection. If kube-vip restarts again and again, look at `etcd_disk_wal_fsync_duration_seconds` first.
+  Here the disks stall for about 6 s, as can happen when a backup starts or there is a noisy neighbour in the cloud. The
+  controller manager and the scheduler have 10 s to renew, so they keep their Leases. kube-vip **drops the virtual IP
+  and restarts**. A stall that would only have delayed writes now makes the API unreachable, and if another node takes
+  over the virtual IP, every kubelet loses its connection. If kube-vip keeps restarting, check
+  `etcd_disk_wal_fsync_duration_seconds` first.
 
-  With kube-vip's own defaults the address stays:
+  With kube-vip's own defaults, the virtual IP stays in place:
 
       ksim run kube-vip-slow-disk --set lease='{duration: 15s, renewDeadline: 10s, retryPeriod: 2s}'
 duration: 1m10s
@@ -34,28 +35,28 @@ steps:
     run: fault heal
 
 expect:
-  - name: kube-vip drops the address
+  - name: kube-vip drops the virtual IP
     eventually: '!machines.exists(m, "lb" in machines[m].addresses)'
     between: [23s, 29s]
   - name: kube-vip has restarted
     finally: machines.exists(m, machines[m].containers.exists(c, c.name == "kube-vip" && c.restarts > 0))
-  - name: the controller manager keeps its lock
+  - name: the controller manager keeps its Lease
     always: leaders("kube-controller-manager").size() == 1
     steady: true
-  - name: a node has the address again
+  - name: a node has the virtual IP again
     finally: machines.exists(m, "lb" in machines[m].addresses)
     steady: true
 
 questions:
   - before: the disks of all control plane nodes stall
-    ask: No machine fails, but for about 6 seconds etcd cannot write. kube-vip has a Lease of 5 seconds. What happens?
+    ask: No machine fails, but etcd cannot write for about 6 seconds. kube-vip has a 5-second Lease. What happens?
     choices:
-      - writes are late, and nothing else happens
-      - kube-vip drops the address and restarts
+      - writes are delayed, and nothing else happens
+      - kube-vip drops the virtual IP and restarts
     answer: 2
-    shown: kube-vip drops the address
+    shown: kube-vip drops the virtual IP
     at: 45s
     holds:
       - '!machines.exists(m, machines[m].containers.exists(c, c.name == "kube-vip" && c.restarts > 0))'
       - machines.exists(m, machines[m].containers.exists(c, c.name == "kube-vip" && c.restarts > 0))
-    because: kube-vip gives up when it could not renew its Lease for 3 s, and a renewal is a write to etcd.
+    because: kube-vip gives up if it cannot renew its Lease for 3 s, and each renewal is a write to etcd.

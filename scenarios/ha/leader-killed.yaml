@@ -4,16 +4,16 @@ title: The active controller manager crashes
 level: beginner
 claims: [C33, C34]
 lesson: |
-  Each control plane node runs a controller manager, but only one of them is active. The others are on standby: this is
-  called active-passive. The active one holds a lock, a Lease object in the API, and renews it every 2 s
-  (`--leader-elect-retry-period`).
+  Each control plane node runs a controller manager, but only one of them is active. The others are on standby, which is
+  called active-passive. They choose the active one by leader election: the leader holds a Lease object in the API, and
+  renews it every 2 s (`--leader-elect-retry-period`).
 
-  A process that crashes cannot give the lock back. The standbys see that it is not renewed, and wait for 15 s by their
-  own clocks (`--leader-elect-lease-duration`). Then the first one that writes its name into the lock is the new leader.
-  The crashed process is soon restarted, but as a standby: its identity contains a new random part, so it no longer owns
-  the old lock.
+  A process that crashes cannot release its Lease. The standbys see that it is no longer being renewed, and wait 15 s by
+  their own clocks (`--leader-elect-lease-duration`). The first one to write its name into the Lease then becomes the
+  new leader. The crashed process soon restarts, but as a standby: its identity has a new random suffix, so it no longer
+  holds the Lease.
 
-  During those seconds, lost pods are not replaced. Everything else keeps working. In real life this is harmless, and
+  During those seconds, lost pods are not replaced. Everything else keeps working. In real life, this is harmless, and
   you do not have to do anything.
 duration: 2m
 
@@ -30,12 +30,12 @@ steps:
   - name: the active controller manager crashes
     at: 1m
     run: fault kill kube-controller-manager@holder/kube-controller-manager
-  - name: the lock names another leader
+  - name: the Lease names a new leader
     at: 1m30s
     run: kubectl get lease -n kube-system kube-controller-manager
 
 expect:
-  - name: at first there is no leader
+  - name: at first, there is no leader
     always: leaders("kube-controller-manager").size() == 0
     between: [1m1s, 1m13s]
   - name: a standby takes over
@@ -51,4 +51,4 @@ questions:
     ask: The active controller manager crashes. After how many seconds does another one take over?
     measured: a standby takes over
     within: 5s
-    because: A standby waits until the lock has not been renewed for 15 s. It checks the lock every 2 to 4 s.
+    because: A standby waits until the Lease has not been renewed for 15 s. It checks the Lease every 2 to 4 s.

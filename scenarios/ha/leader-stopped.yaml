@@ -4,16 +4,16 @@ title: The active scheduler is stopped, and then the active controller manager
 level: intermediate
 claims: [C33, C34]
 lesson: |
-  The active scheduler and the active controller manager each hold a lock, a Lease object in the API. A standby takes a
-  lock when its holder has not renewed it for 15 s (`--leader-elect-lease-duration`).
+  The active scheduler and the active controller manager each hold a Lease, the API object used for leader election. A
+  standby acquires the Lease when its holder has not renewed it for 15 s (`--leader-elect-lease-duration`).
 
-  A scheduler that is stopped cleanly, with SIGTERM, gives its lock back first: it removes its name and sets the lease
-  to 1 s. So another scheduler takes over within a few seconds. The controller manager exits without doing that, and the
-  standby has to wait as if it had crashed.
+  A scheduler that is stopped cleanly, with SIGTERM, releases its Lease first: it removes its name and sets the duration
+  to 1 s. So another scheduler takes over within a few seconds. The controller manager exits without doing this, and the
+  standby has to wait just as it would after a crash.
 
-  Both waits are short compared with others in a cluster. So you can restart or upgrade one control plane node after
-  another without special care. Only wait about 20 s in between, so that there is a leader again before the next one
-  stops.
+  Both delays are short compared with others in a cluster, so you can restart or upgrade control plane nodes one at a
+  time without special precautions. Just wait about 20 s between nodes, so that there is a new leader before the next
+  one stops.
 duration: 2m
 
 cluster:
@@ -46,7 +46,7 @@ expect:
     eventually: leaders("kube-controller-manager").size() == 1
     again: true
     between: [1m43s, 1m53s]
-  - name: there are never two leaders of the same kind
+  - name: there are never two leaders for the same component
     never: leaders("kube-scheduler").size() > 1 || leaders("kube-controller-manager").size() > 1
     steady: true
 
@@ -55,9 +55,9 @@ questions:
     ask: The active scheduler is stopped cleanly. After how many seconds does another one take over?
     measured: another scheduler takes over within a few seconds
     within: 3s
-    because: It gives its lock back before it exits, and the others check the lock every 2 to 4 s.
+    because: It releases its Lease before it exits, and the others check the Lease every 2 to 4 s.
   - before: the active controller manager is stopped
     ask: The active controller manager is stopped just as cleanly. After how many seconds does another one take over?
     measured: another controller manager takes over after 15 seconds
     within: 5s
-    because: It exits without giving the lock back, so the others have to wait until the lease of 15 s expires.
+    because: It exits without releasing its Lease, so the others have to wait 15 s for the Lease to expire.

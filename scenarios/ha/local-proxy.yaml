@@ -1,17 +1,18 @@
 ksim: 1
 name: local-proxy
-title: Each node has a proxy of its own, and the first control plane node dies
+title: Each node has its own proxy, and the first control plane node dies
 level: intermediate
 lesson: |
-  kubespray installs no load balancer by default. Instead each worker runs nginx at `127.0.0.1:6443`, and its kubelet and
-  kube-proxy connect there. k3s and RKE2 do the same inside their agent. So the nodes depend on no single machine to
-  reach the API. nginx has no health checks: it waits 1 s for a dead server, tries the next one, and skips the dead one for 10 s.
+  By default, kubespray does not install a load balancer. Instead, each worker runs nginx at `127.0.0.1:6443`, and its
+  kubelet and kube-proxy connect to that. k3s and RKE2 do the same inside their agent. So the nodes do not depend on any
+  single machine to reach the API. nginx has no health checks: it waits 1 s for a dead server, tries the next one, and
+  skips the dead one for 10 s.
 
-  But these proxies serve only the nodes. **People and pipelines outside have the first control plane node in their
-  kubeconfig.** When that node dies, the cluster is healthy, and yet nobody can deploy anything.
+  But these proxies only serve the nodes. **Users and pipelines outside the cluster have the first control plane node in
+  their kubeconfig.** When that node dies, the cluster is healthy, yet nobody can deploy anything.
 
-  In real life, look at the `server:` line of your kubeconfig and of those in your pipelines. Give them a load balancer
-  or a name with several addresses, or at least write down how to point them at another node.
+  In real life, check the `server:` line in your own kubeconfig and in those of your pipelines. Point them at a load
+  balancer or a DNS name with several addresses, or at least document how to switch them to another node.
 duration: 2m
 try: [fail_timeout=60s]
 
@@ -22,7 +23,7 @@ traffic:
   - {name: inside, api: read, timeout: 3s, from: worker-1}
 
 steps:
-  - name: a worker asks its own proxy, and the administrator asks cp-1
+  - name: a worker uses its local proxy, and the administrator uses cp-1
     at: 10s
     run: |
       ssh worker-1 grep server: /etc/kubernetes/kubelet.conf
@@ -31,21 +32,21 @@ steps:
   - name: cp-1 loses power
     at: 20s
     run: fault crash cp-1
-  - name: kubectl gets no answer
+  - name: kubectl gets no response
     at: 40s
     run: kubectl get nodes --request-timeout 5s
     exit: 1
-  - name: the administrator names another control plane node
+  - name: the administrator switches to another control plane node
     at: 1m40s
     run: |
       sed -i s/cp-1:6443/cp-2:6443/ ~/.kube/config
       kubectl get nodes
 
 expect:
-  - name: the API cannot be reached from outside
+  - name: the API is unreachable from outside
     always: '!traffic["outside"].up'
     between: [25s, 2m]
-  - name: the worker's requests are answered
+  - name: the worker's requests succeed
     finally: traffic["inside"].up && traffic["inside"].failed < 5
     steady: true
 
@@ -54,10 +55,10 @@ questions:
     ask: Each worker reaches the three API servers through its own nginx. cp-1 loses power. Who can use the API a minute later?
     choices: [everybody, "the workers, but not the administrator", nobody]
     answer: 2
-    shown: the API cannot be reached from outside
+    shown: the API is unreachable from outside
     at: 1m
     holds:
       - traffic["outside"].up
       - traffic["inside"].up && !traffic["outside"].up
       - '!traffic["inside"].up'
-    because: The proxies listen only at 127.0.0.1 of the workers. The administrator's kubeconfig names cp-1.
+    because: The proxies only listen on 127.0.0.1 on each worker. The administrator's kubeconfig points to cp-1.

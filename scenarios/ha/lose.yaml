@@ -1,37 +1,38 @@
 ksim: 1
 name: lose
-title: Parts of your choice fail, one after the other; what still works for users?
+title: Components of your choice fail one by one; what still works for users?
 level: advanced
 lesson: |
-  Five probes test what users expect of a cluster: the API accepts writes, it answers reads, a deleted pod is replaced, a new pod
-  gets a node, and an application answers. The probes run on the administrator's machine, which never fails. Like an external load
-  balancer, that machine learns from the API which pods are ready, and sends requests for the application straight to them.
+  Five probes test what users expect from a cluster: the API accepts writes, the API serves reads, a deleted pod is
+  replaced, a new pod is scheduled, and an application responds. The probes run on the administrator's machine, which
+  never fails. Like an external load balancer, that machine learns from the API which pods are ready, and sends
+  application requests straight to them.
 
-  `--set fail=` takes machines, zones and the other targets in `ksim help faults`. After each failure 7 minutes pass before
-  the next one. Then the parts come back, the last one first. `--set topology=` takes a name from `ksim topology list`, or
+  `--set fail=` takes machines, zones and the other targets in `ksim help faults`. The failures are 7 minutes apart.
+  Afterwards, the components come back in reverse order. `--set topology=` takes a name from `ksim topology list`, or
   your own file. Try these:
 
       ksim run lose --set fail=lb-1
       ksim run lose --set fail='cp-1 cp-2'
       ksim run lose --set topology=two-locations --set fail=zone/a
-      ksim run lose --set topology=stacked-3-kube-vip --set fail='$(ssh lb hostname)'   # the node that has the address
+      ksim run lose --set topology=stacked-3-kube-vip --set fail='$(ssh lb hostname)'   # the node with the virtual IP
 
-  The order matters. If a worker fails first and the load balancer later, users of the application hardly notice. The
-  other way round, the API cannot learn that the worker is dead, and some of the requests fail until the load balancer
-  is back.
+  The order matters. If a worker fails first and the load balancer later, the application's users hardly notice. The
+  other way round, the API cannot find out that the worker is dead, and some requests fail until the load balancer is
+  back.
 
-  `--set from=worker-1` sends the requests to the API from inside the cluster. That matters with `stacked-3-per-node`, where only
-  the nodes have a load balancer.
+  `--set from=worker-1` sends the API requests from inside the cluster. This matters with `stacked-3-per-node`, where
+  only the nodes have a load balancer.
 
 params:
   topology: stacked-3
-  fail: cp-1                 # one part, or several that fail one after the other; with a comma between them: together
+  fail: cp-1                 # one component, or several that fail in turn; comma-separated ones fail together
   fault: fault crash $it     # another fault: --set fault='fault partition zone/a zone/b'
   repair: fault start $it    # and its repair: --set repair='fault heal'
-  settle: 7m                 # long enough for the pods of a dead node to be replaced, after 50 s + 300 s
-  replicas: 3                # of the application
-  spread: ScheduleAnyway     # over the workers, as far as possible; DoNotSchedule: or not at all
-  from: admin                # the machine that sends the requests to the API
+  settle: 7m                 # long enough for a dead node's pods to be replaced, after 50 s + 300 s
+  replicas: 3                # number of application pods
+  spread: ScheduleAnyway     # spread pods across workers where possible; DoNotSchedule makes it mandatory
+  from: admin                # the machine that sends the API requests
 try: [fail=lb-1]
 
 cluster: {topology: "${topology}"}
@@ -66,15 +67,15 @@ traffic:
   - {name: app, service: shop, every: 500ms, timeout: 2s, from: admin}
 
 steps:
-  - name: parts fail, one after the other
+  - name: components fail one by one
     at: 1m
     run: for it in ${fail}; do ${fault}; down="$it $down"; sleep ${settle}; done
-  - name: the parts come back, the last one first
+  - name: the components come back in reverse order
     run: for it in $down; do ${repair}; sleep 5m; done
 
 expect:
   - name: something is down
     eventually: machines.exists(m, !machines[m].up) || "${fault}" != "fault crash $it"
-  - name: all is well again once everything is repaired
+  - name: everything works again after the repairs
     finally: '["write", "read", "repair", "schedule", "app"].all(p, traffic[p].up)'
     steady: true

@@ -3,13 +3,13 @@ name: lost-manifest
 title: The shop needs two more pods
 level: beginner
 lesson: |
-  With kubeadm, the parts of the control plane are static pods: the kubelet of the control plane node runs whatever it
-  finds in `/etc/kubernetes/manifests`. Move a file out of this folder, and the component stops. Move it back, and it
-  starts. The kubelet does not need the API for that, so it works even when the API server itself is missing.
+  With kubeadm, the control plane components are static pods: the kubelet on the control plane node runs whatever it
+  finds in `/etc/kubernetes/manifests`. Move a file out of this directory, and the component stops. Move it back, and it
+  starts. The kubelet does not need the API for this, so it works even when the API server itself is down.
 
-  When new pods stay Pending without any event, the scheduler is probably missing: otherwise an event would say why no
-  node fits. `kubectl get pods -n kube-system` shows which components are running. There should be four on each control
-  plane node.
+  If new pods stay Pending with no events, the scheduler is probably not running; otherwise an event would explain why
+  no node fits. `kubectl get pods -n kube-system` shows which components are running. There should be four on each
+  control plane node.
 duration: 4m
 
 cluster: {workers: 2}
@@ -55,16 +55,16 @@ questions:
     because: The ReplicaSet controller creates the pods, but only the scheduler assigns them to nodes.
 
 task: |
-  Two pods of the shop have been Pending for some time, and no event says why. Get them running. New pods must also
-  start later, even after a reboot of the control plane node.
+  Two of the shop's pods have been Pending for a while, and there is no event that explains why. Get them running. Pods
+  created later must start too, even after the control plane node reboots.
 timeLimit: 20m
 hints:
   - when: 'leaders("kube-scheduler").size() == 0'
-    say: 'kubectl describe pod: are there events from the scheduler?'
+    say: Run kubectl describe pod. Are there any events from the scheduler?
   - when: 'leaders("kube-scheduler").size() == 0'
-    say: 'kubectl get pods -n kube-system: there are an API server, a controller manager and etcd. What is missing?'
+    say: kubectl get pods -n kube-system shows an API server, a controller manager and etcd. What is missing?
   - when: 'leaders("kube-scheduler").size() == 0'
-    say: 'The kubelet on cp-1 runs whatever is in /etc/kubernetes/manifests. Somebody has tidied up there. Look into /root.'
+    say: The kubelet on cp-1 runs whatever is in /etc/kubernetes/manifests. Somebody has tidied up that directory. Look in /root.
 grade:
   - {name: all pods run in the end, points: 3, finally: podsOf("shop").ready().size() == 6 && podsOf("blog").ready().size() == 2}
 harm:
@@ -80,7 +80,7 @@ solutions:
     run: |
       ssh cp-1 "mv /root/old/kube-scheduler.yaml /etc/kubernetes/manifests/"
       kubectl rollout status deployment shop
-  - name: kubeadm writes it again
+  - name: kubeadm regenerates the manifest
     run: |
       ssh cp-1 "kubeadm init phase control-plane scheduler"
       kubectl rollout status deployment shop
@@ -93,7 +93,7 @@ wrong:
         kubectl create -f /tmp/pod.yaml
       done
     fails: all pods run in the end
-  - name: the pods that will be asked for are bound by hand
+  - name: the future pods are bound by hand in advance
     run: |
       kubectl scale deployment shop --replicas=6
       kubectl create deployment blog --image=nginx:1.28 --replicas=2
@@ -106,7 +106,7 @@ wrong:
       kubectl delete deployment blog --cascade=orphan
     fails: all pods run in the end
   - {name: the kubelet is restarted, run: 'ssh cp-1 "systemctl restart kubelet"', fails: all pods run in the end}
-  - name: the pods name their node themselves
+  - name: nodeName is set in the pod template
     run: |
       kubectl patch deployment shop -p '{"spec": {"template": {"spec": {"nodeName": "worker-1"}}}}'
       kubectl rollout status deployment shop

@@ -4,16 +4,17 @@ title: The only control plane node loses power
 level: beginner
 claims: [C29, C30]
 lesson: |
-  The control plane makes the decisions, and the kubelets do the work. When the only control plane node is gone, the
-  pods on the workers keep running. A container that crashes is restarted, because the kubelet does that by itself.
+  The control plane makes the decisions, and the kubelets do the work. When the only control plane node is down, the
+  pods on the workers keep running. A container that crashes is restarted, because the kubelet does that on its own.
 
-  But no decisions are made. `kubectl` cannot connect. When a worker dies, its pods are not replaced. The Service keeps
-  sending requests to the dead pod, and they fail: only the control plane can remove a pod from the Service's endpoints.
+  But nothing makes decisions any more. `kubectl` cannot connect. When a worker dies, its pods are not replaced. The
+  Service keeps sending requests to the dead pod, and they fail, because only the control plane can remove a pod from
+  the Service's endpoints.
 
-  When the control plane returns, its usual waits begin: 50 s until the dead worker is NotReady, and 300 s more until its
-  pods are replaced.
+  When the control plane comes back, the usual timers start: 50 s until the dead worker is marked NotReady, and another
+  300 s until its pods are replaced.
 
-  In real life, run three control plane nodes, so that the loss of one changes nothing.
+  In real life, run three control plane nodes, so that losing one makes no difference.
 duration: 16m
 try: [controlPlanes=3]
 
@@ -75,7 +76,7 @@ steps:
   - name: the control plane loses power
     at: 1m
     run: fault crash cp-1
-  - name: kubectl gets no answer
+  - name: kubectl gets no response
     at: 2m
     run: kubectl get pods
     exit: 1
@@ -91,11 +92,11 @@ steps:
     run: fault start cp-1
 
 expect:
-  - name: the application answers without a control plane
+  - name: the application responds without a control plane
     always: traffic["users"].failed == 0
     between: [10s, 4m]
     steady: true
-  - name: the API server does not answer
+  - name: the API server does not respond
     always: '!api.ready["cp-1"]'
     between: [1m5s, 8m]
   - name: the kubelet restarts the crashed container
@@ -104,7 +105,7 @@ expect:
   - name: a third of the requests fail until the control plane is back
     at: 8m
     that: traffic["users"].failed > 340 && traffic["users"].failed < 460
-  - name: the dead worker becomes NotReady only then
+  - name: only then does the dead worker become NotReady
     eventually: nodes["worker-3"].ready == "Unknown"
     between: [9m30s, 9m55s]
   - name: its pod is replaced five minutes later
@@ -113,8 +114,8 @@ expect:
 
 questions:
   - before: a container crashes
-    ask: A container crashes now, while the control plane is down. Is it started again?
-    choices: ["yes, by the kubelet of its node", "yes, on another node", "no, not before the control plane returns"]
+    ask: A container crashes while the control plane is down. Is it restarted?
+    choices: ["yes, by the kubelet on its node", "yes, on another node", "no, not until the control plane is back"]
     answer: 1
     shown: the kubelet restarts the crashed container
     at: 30s
@@ -122,9 +123,9 @@ questions:
       - machines["worker-1"].containers.exists(c, c.running && c.pod == "steady")
       - machines["worker-2"].containers.exists(c, c.running && c.pod == "steady") || machines["worker-3"].containers.exists(c, c.running && c.pod == "steady")
       - '!machines.exists(m, machines[m].containers.exists(c, c.running && c.pod == "steady"))'
-    because: A kubelet restarts the containers of its pods by itself.
+    because: The kubelet restarts its pods' containers on its own.
   - before: a worker dies too
-    ask: A worker dies now, with one of the three pods behind a Service. What do the Service's users notice?
+    ask: Now a worker dies, taking down one of the three pods behind a Service. What do the Service's users notice?
     choices: [nothing, a third of the requests fail for a minute, a third of the requests fail until the control plane is back]
     answer: 3
     shown: a third of the requests fail until the control plane is back

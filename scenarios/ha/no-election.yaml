@@ -1,18 +1,18 @@
 ksim: 1
 name: no-election
-title: Leader election is switched off, and two controller managers run
+title: Leader election is disabled, and two controller managers are running
 level: intermediate
 claims: [C35]
 lesson: |
-  Controllers compare what is there with what should be there, and correct the difference. When two controller managers
+  Controllers compare the actual state with the desired state, and correct any difference. When two controller managers
   are active, both see that four pods are missing, and each creates four. Then both see that there are too many, and
-  each deletes some. They may delete too many, and then start again.
+  each deletes some. They may delete too many, and the cycle starts again.
 
-  With a ReplicaSet this does no lasting harm, because its pods are all alike. With a Job it does: its program may run
-  twice, and an e-mail or a payment that it has sent cannot be taken back.
+  With a ReplicaSet, this does no lasting harm, because its pods are interchangeable. With a Job it does: the program
+  may run twice, and you cannot take back an email or a payment once it has been sent.
 
-  So leave `--leader-elect` at its default, `true`, in the controller manager and in the scheduler. If you write your
-  own controller, use leader election, too, before you run two replicas of it.
+  So leave `--leader-elect` at its default, `true`, for both the controller manager and the scheduler. If you write your
+  own controller, add leader election before you run two replicas of it.
 duration: 1m40s
 try: [leader-elect=true]
 
@@ -53,7 +53,7 @@ steps:
     run: |
       echo "$(kubectl get events | grep -c 'Created pod') pods were created. These are left:"
       kubectl get pods
-  - name: a Job is created, to run once
+  - name: a Job that should run once is created
     at: 1m10s
     run: kubectl create job payment --image busybox -- sh -c 'sleep 5'
 
@@ -61,10 +61,10 @@ expect:
   - name: both controller managers are active
     always: leaders("kube-controller-manager") == ["cp-1", "cp-2"]
     steady: true
-  - name: more pods are created than wanted
+  - name: more pods are created than requested
     eventually: podsOf("web").size() > 4
     between: [30s, 31s]
-  - name: the surplus is deleted again
+  - name: the extra pods are deleted
     finally: podsOf("web").size() == 4 && podsOf("web").ready().size() == 4
   - name: the Job's program is started twice
     eventually: events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 2
@@ -73,9 +73,13 @@ expect:
 questions:
   - before: an application with four pods is created
     ask: Two controller managers are active, and neither knows about the other. You ask for four pods. What happens?
-    choices: [four pods are created, "more than four are created, and the surplus is deleted again", eight pods are created and stay, the API server refuses the second controller manager]
+    choices:
+      - four pods are created
+      - more than four are created, and the extra ones are deleted
+      - eight pods are created and stay
+      - the API server rejects the second controller manager
     answer: 2
-    shown: more pods are created than wanted
+    shown: more pods are created than requested
     at: 20s
     holds:
       - events.filter(e, e.reason == "SuccessfulCreate" && e.involvedObject.name.startsWith("web")).size() == 4
@@ -83,7 +87,7 @@ questions:
       - podsOf("web").size() == 8
       - leaders("kube-controller-manager").size() == 1
     because: Both see four missing pods, and each creates them. After that, both see too many.
-  - before: a Job is created, to run once
+  - before: a Job that should run once is created
     ask: A Job pays a bill. You create it once. How many times does its program start?
     choices: [once, twice, never]
     answer: 2
@@ -93,4 +97,4 @@ questions:
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 1
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 2
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 0
-    because: Each controller manager creates a pod for it. One of the two is deleted at once, but its program has begun.
+    because: Each controller manager creates a pod for it. One of the two is deleted immediately, but its program has already started.

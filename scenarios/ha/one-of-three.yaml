@@ -4,18 +4,18 @@ title: One of three control plane nodes loses power
 level: beginner
 claims: [C31, C36, C49]
 lesson: |
-  Each of three machines runs all control plane components and a member of etcd, the cluster's database. Now the most
-  important one loses power: the one with the leader of etcd.
+  Each of the three machines runs all control plane components and a member of etcd, the cluster's database. Now the
+  most important machine loses power: the one with the etcd leader.
 
-  - For 1 to 2 s nothing can be written, until the other two members of etcd have elected a new leader. A handful of
+  - Nothing can be written for 1 to 2 s, until the other two etcd members have elected a new leader. A handful of
     requests fail.
-  - For 10 s the load balancer keeps trying the dead machine. Some requests take 5 s longer, but they succeed.
-  - If the active controller manager or scheduler was there, another one takes over after 15 to 20 s.
+  - The load balancer keeps trying the dead machine for 10 s. Some requests take 5 s longer, but they succeed.
+  - If that machine ran the active controller manager or scheduler, another one takes over after 15 to 20 s.
 
-  Applications notice nothing. When the machine is back, it joins by itself, and nothing moves back to it.
+  Applications notice nothing. When the machine comes back, it rejoins automatically, and nothing moves back to it.
 
-  In real life, three machines are the smallest control plane that survives the loss of one. It does not survive a
-  second loss, so repair the first soon.
+  In real life, a control plane needs at least three machines to survive the loss of one. It will not survive a second
+  failure, so repair the first one soon.
 duration: 4m30s
 try: [controlPlanes=2]
 
@@ -57,7 +57,7 @@ traffic:
   - {name: writes, api: write, every: 200ms}
 
 steps:
-  - name: the machine with etcd's leader loses power
+  - name: the machine with the etcd leader loses power
     at: 1m
     run: fault crash etcd/leader
   - name: kubectl works as before
@@ -77,14 +77,14 @@ expect:
   - name: no request to the application fails
     always: traffic["users"].failed == 0
     steady: true
-  - name: the machine joins again by itself
+  - name: the machine rejoins automatically
     eventually: api.ready.all(m, api.ready[m]) && etcd.members.all(m, etcd.members[m].up)
     again: true
     between: [3m15s, 3m50s]
 
 questions:
-  - before: the machine with etcd's leader loses power
-    ask: One of three control plane nodes is about to die, with the leader of etcd. How long are writes blocked?
+  - before: the machine with the etcd leader loses power
+    ask: One of three control plane nodes is about to die, and it runs the etcd leader. How long are writes blocked?
     measured: etcd has a new leader
     within: 1s
-    because: The other two miss the leader's heartbeats for 1 to 2 s, and then elect one of themselves.
+    because: After 1 to 2 s without a heartbeat from the leader, the other two members elect a new one.

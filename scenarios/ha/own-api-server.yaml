@@ -1,18 +1,18 @@
 ksim: 1
 name: own-api-server
-title: The API server beside the active controller manager stops
+title: The API server on the active controller manager's node stops
 level: advanced
 claims: [C32, C33]
 lesson: |
-  `kubectl` and the workers reach the API through the load balancer, so they do not notice the loss of one API server.
-  The other components on its machine do. With `kubeadm`, the controller manager and the scheduler use only the API
-  server on their own machine, and since v1.33 the kubelet there does, too.
+  `kubectl` and the workers reach the API through the load balancer, so they do not notice when one API server is lost.
+  The other components on that machine do. With `kubeadm`, the controller manager and the scheduler only use their local
+  API server, and since v1.33 so does the kubelet on that node.
 
-  So the controller manager cannot renew its lock, gives up after 10 s, and another one takes over. It is restarted again
-  and again until its API server is back. The kubelet cannot send heartbeats, and the node becomes NotReady, although its
-  machine is healthy.
+  So the controller manager cannot renew its leader election Lease and gives up after 10 s, and another one takes over.
+  The old one keeps restarting until its API server is back. The kubelet cannot send heartbeats, so the node becomes
+  NotReady even though the machine is healthy.
 
-  This is intended: during an upgrade no component talks to an API server that is older than itself.
+  This is by design: it ensures that during an upgrade, no component talks to an API server older than itself.
 
   In real life, when a control plane node is NotReady, check its API server first: `crictl ps -a --name kube-apiserver`.
 duration: 2m30s
@@ -37,10 +37,10 @@ steps:
   - name: the kubeconfig files on cp-1 show which component uses which API server
     at: 30s
     run: "ssh cp-1 'grep server: /etc/kubernetes/*.conf'"
-  - name: the API server beside the active controller manager stops
+  - name: the API server on the active controller manager's node stops
     at: 1m
     run: ssh $(bash leader kube-controller-manager) mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
-  - name: the node of this API server is NotReady
+  - name: that API server's node is NotReady
     at: 2m20s
     run: kubectl get nodes
 
@@ -57,9 +57,9 @@ expect:
     between: [1m58s, 2m16s]
 
 questions:
-  - before: the API server beside the active controller manager stops
+  - before: the API server on the active controller manager's node stops
     ask: One of three API servers stops. The active controller manager runs on the same machine. What does it do?
-    choices: ["it continues with another API server", it gives up and another one takes over, it waits until its API server is back]
+    choices: ["it switches to another API server", it gives up and another one takes over, it waits until its API server is back]
     answer: 2
     shown: another controller manager takes over
     at: 40s
@@ -67,4 +67,4 @@ questions:
       - leaders("kube-controller-manager").exists(m, !api.ready[m])
       - leaders("kube-controller-manager").exists(m, api.ready[m])
       - leaders("kube-controller-manager").size() == 0
-    because: It uses only the API server on its own machine. Without it, it cannot renew its lock.
+    because: It only uses its local API server, and cannot renew its Lease without it.

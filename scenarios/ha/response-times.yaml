@@ -1,21 +1,21 @@
 ksim: 1
 name: response-times
-title: How long do API requests take, and does it matter which member leads etcd?
+title: How long do API requests take, and does it matter which etcd member is the leader?
 level: intermediate
 lesson: |
-  etcd confirms a write when a majority of its members has it on disk. The leader needs one round trip to its nearest member
-  for that. An API server that asks a follower pays a second round trip, from that follower to the leader. A read that must be
-  up to date takes the same path, without the disk.
+  etcd acknowledges a write once a majority of its members have it on disk. For that, the leader needs one round trip to
+  the nearest other member. An API server that talks to a follower pays for a second round trip, from that follower to
+  the leader. A read that must be up to date (a linearizable read) takes the same path, but without the disk write.
 
-  So the distance between zones decides how slow the API is. Where the distances differ, it also matters which member
-  leads, and etcd does not choose the best one. Try these:
+  So the distance between zones determines the API's latency. If the distances differ, it also matters which member is
+  the leader, and etcd does not pick the best one. Try these:
 
       ksim run response-times --set network.betweenZones=25ms
       ksim run response-times --set network.betweenZones=25ms --set topology=two-locations --set leader=cp-2
       ksim run response-times --set disk.fsync=100ms
       ksim run response-times --set lose=zone/a
 
-  The probes begin when the cluster has settled. Each request opens a new connection, as kubectl does.
+  The probes start once the cluster has settled. Each request opens a new connection, as kubectl does.
 
 params:
   topology: stacked-3-two-balancers
@@ -31,7 +31,7 @@ traffic:
   - {name: read, api: read, every: 170ms, begins: 1m30s}
 
 steps:
-  - name: the leader of etcd is chosen
+  - name: the etcd leader is chosen
     at: 5s
     on: ${leader}
     run: |
@@ -42,15 +42,15 @@ steps:
       etcdctl --endpoints https://127.0.0.1:2379 member list > members
       all=$(cut -d, -f5 members | xargs | tr ' ' ,)
       etcdctl --endpoints $all move-leader $(grep " ${leader}," members | cut -d, -f1)
-  - name: parts fail, if any are named
+  - name: the selected machines or zones fail, if any
     at: 20s
     on: admin
     run: for it in ${lose}; do fault crash $it; done
 
 expect:
-  - name: the chosen member leads
+  - name: the chosen member is the leader
     at: 19s
     that: etcd.leader == "${leader}"
-  - name: the API answers
+  - name: the API responds
     finally: traffic["write"].up && traffic["read"].up
     steady: true

@@ -5,15 +5,17 @@ level: beginner
 claims: [C31, C37]
 lesson: |
   This cluster has two control plane nodes, and etcd, the cluster's database, runs on three other machines. When one
-  control plane node dies, the load balancer sends requests to the other one. Its controller manager and scheduler have
-  been on standby. They take over after about 15 s, and lost pods are replaced again. On a worker whose kubelet was
-  connected to the dead machine, new pods may start 30 s later, because the kubelet takes up to 45 s to notice.
+  control plane node dies, the load balancer sends requests to the other. That node's controller manager and scheduler
+  were on standby. They take over after about 15 s, and from then on lost pods are replaced again. On a worker whose
+  kubelet was connected to the dead machine, new pods may start 30 s later, because the kubelet takes up to 45 s to
+  notice.
 
   This works because no etcd member was lost. By default, `kubeadm join --control-plane` puts an etcd member on each
-  control plane node: the stacked topology. Two stacked nodes do not survive the loss of either, because two etcd
-  members must both be up.
+  control plane node, which is called the stacked topology. Two stacked nodes cannot survive the loss of either one,
+  because a two-member etcd cluster needs both members.
 
-  In real life, run three stacked control plane nodes, or at least two with etcd on three other machines.
+  In real life, run three stacked control plane nodes, or at least two control plane nodes with etcd on three other
+  machines.
 duration: 2m
 try: [leaseDurationSeconds=7]
 
@@ -50,7 +52,7 @@ steps:
   - name: both pods are deleted
     after: 1s
     run: kubectl delete pods -l app=web --wait=false
-  - name: two new pods run
+  - name: two new pods are running
     at: 1m50s
     run: kubectl get pods
 
@@ -64,15 +66,15 @@ expect:
     again: true
     between: [1m14s, 1m50s]
 
-  - name: the API answers all the time
+  - name: the API stays available
     always: api.ready.exists(m, api.ready[m])
     steady: true
 
 questions:
   - before: both pods are deleted
     ask: The control plane node with the active controller manager is dead. When are deleted pods replaced?
-    choices: [never, at once, "after about 15 s, by the other control plane node", after an administrator has switched over]
+    choices: [never, immediately, "after about 15 s, by the other control plane node", after a manual failover]
     times: [~, 0s, 15s, ~]
     answer: 3
     shown: the other controller manager takes over
-    because: The other controller manager was on standby. It has to wait until the dead one's lock expires.
+    because: The other controller manager was on standby. It has to wait for the dead leader's Lease to expire.

@@ -3,15 +3,15 @@ name: shutdown-delay
 title: An API server restarts faster than the load balancer can notice
 level: advanced
 lesson: |
-  By default an API server closes its port as soon as it is told to stop. A cloud's load balancer needs several failed
-  checks to notice, and does not try another target meanwhile. So during each planned restart, as in an upgrade, some connections
-  are refused. haproxy hides this, because it tries the next server.
+  By default, an API server closes its port as soon as it is told to stop. A cloud load balancer needs several failed
+  health checks to notice, and does not retry another target in the meantime. So every planned restart, such as during
+  an upgrade, causes some refused connections. haproxy hides this, because it tries the next server.
 
-  With `--shutdown-delay-duration`, the API server first makes `/readyz` fail, and **goes on serving** for that long. The
-  load balancer takes it out before the port closes, and no request is lost.
+  With `--shutdown-delay-duration`, the API server first makes `/readyz` fail, and **keeps serving** for that long. The
+  load balancer takes it out of rotation before the port closes, and no request is lost.
 
-  This works only if the load balancer checks `/readyz` (try `--set check=tcp`), and if the delay is longer than its
-  checks take: here 2 × 5 s. OpenShift waits 70 s. A delay of 30 s or more also needs a longer
+  This only works if the load balancer checks `/readyz` (try `--set check=tcp`), and if the delay is longer than the
+  health checks take, here 2 × 5 s. OpenShift waits 70 s. A delay of 30 s or more also needs a longer
   `terminationGracePeriodSeconds` in the static pod.
 params: {check: /readyz}
 duration: 2m
@@ -23,7 +23,7 @@ traffic:
   - {name: users, api: read, every: 100ms, timeout: 2s}
 
 steps:
-  - name: the API server on cp-1 gets a delay, and restarts once more without it
+  - name: adding a shutdown delay restarts cp-1's API server, still without the delay
     at: 10s
     on: cp-1
     run: sed -i 's/^    - kube-apiserver$/&\n    - --shutdown-delay-duration=15s/' /etc/kubernetes/manifests/kube-apiserver.yaml
@@ -33,26 +33,28 @@ steps:
     run: sed -i 's/^    - kube-apiserver$/&\n    - --v=2/' /etc/kubernetes/manifests/kube-apiserver.yaml
 
 expect:
-  - name: the first restart loses requests
+  - name: requests fail during the first restart
     eventually: traffic["users"].failed > 0
     between: [10s, 40s]
-  - name: the API server says that it is not ready
+  - name: the API server reports that it is not ready
     eventually: '!api.ready["cp-1"]'
     again: true
     between: [1m, 1m25s]
-  - name: the second restart loses none
+  - name: no request fails during the second restart
     always: traffic["users"].up
     between: [1m, 2m]
     steady: true
 
 questions:
-  - before: the API server on cp-1 gets a delay, and restarts once more without it
-    ask: One of three API servers behind a cloud's load balancer is restarted cleanly. The load balancer checks /readyz every 5 s. Do requests fail?
+  - before: adding a shutdown delay restarts cp-1's API server, still without the delay
+    ask: >-
+      One of three API servers behind a cloud load balancer is restarted cleanly. The load balancer checks /readyz every
+      5 s. Do any requests fail?
     choices: ["no, because the restart is clean", "yes, some"]
     answer: 2
-    shown: the first restart loses requests
+    shown: requests fail during the first restart
     at: 40s
     holds:
       - traffic["users"].failed == 0
       - traffic["users"].failed > 0
-    because: The port closes at once, and the load balancer sends connections there until two checks have failed.
+    because: The port closes immediately, and the load balancer keeps sending connections to it until two health checks have failed.

@@ -4,17 +4,17 @@ title: "One machine dies, and etcd stops on another: the stacked topology"
 level: intermediate
 claims: [C36, C44]
 lesson: |
-  `kubeadm` puts an etcd member on every control plane node. This topology is called stacked. It needs only three
-  machines and is easy to set up, but with each machine you lose two things at once: an API server and a member of etcd.
+  `kubeadm` puts an etcd member on every control plane node. This is called the stacked topology. It needs only three
+  machines and is easy to set up, but losing a machine costs you two things at once: an API server and an etcd member.
 
-  etcd needs more than half of its members, here two of three. After the first loss there is none to spare. When etcd
-  then stops on a second machine, two API servers and one etcd member are still running, but nothing can be read or
-  written.
+  etcd needs a quorum: more than half of its members, here two of three. After the first failure, there are none to
+  spare. When etcd then stops on a second machine, two API servers and one etcd member are still running, but nothing
+  can be read or written.
 
-  There is another dependency, too: each API server uses only the etcd member on its own machine.
+  There is another dependency: each API server only uses its local etcd member.
 
-  In real life, three stacked control plane nodes are enough for most clusters. Repair the first loss soon, and do no
-  other maintenance before that. The scenario `external` shows the other topology with the same two faults.
+  In real life, three stacked control plane nodes are enough for most clusters. Repair the first failure soon, and hold
+  off on other maintenance until you have. The `external` scenario shows the same two faults in the other topology.
 duration: 4m
 try: [controlPlanes=5]
 
@@ -61,10 +61,10 @@ expect:
     always: traffic["writes"].up
     between: [1m30s, 2m]
     steady: true
-  - name: with the next fault etcd loses its quorum
+  - name: the second fault costs etcd its quorum
     eventually: '!etcd.quorum'
     between: [2m, 2m10s]
-  - name: no write succeeds any more
+  - name: all writes now fail
     always: '!traffic["writes"].up'
     between: [2m20s, 4m]
 
@@ -73,10 +73,10 @@ questions:
     ask: One of three machines is dead. Now etcd stops on a second one, but its API server keeps running. What can users do?
     choices: [everything, only read, nothing that needs the API]
     answer: 3
-    shown: no write succeeds any more
+    shown: all writes now fail
     at: 1m
     holds:
       - traffic["writes"].up
       - etcd.quorum && !traffic["writes"].up
       - '!etcd.quorum && !traffic["writes"].up'
-    because: One of three etcd members is left, and two are needed. An API server without etcd cannot answer.
+    because: Only one of three etcd members is left, and a quorum needs two. An API server cannot serve requests without etcd.

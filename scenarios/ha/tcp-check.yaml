@@ -8,12 +8,12 @@ lesson: |
   whether it can connect. It sees three healthy servers, and sends every third request to the broken one, where it
   hangs.
 
-  At `/readyz` an API server reports whether it can serve requests. If the load balancer checks this page, it stops
-  using a broken server after three failed checks. Existing connections to that server stay: a kubelet may lose contact
-  for a minute, and its node then becomes NotReady.
+  An API server's `/readyz` endpoint reports whether it can serve requests. If the load balancer checks this endpoint,
+  it stops using a broken server after three failed checks. Existing connections to that server stay open, so a kubelet
+  may lose contact for a minute, and its node then becomes NotReady.
 
-  In real life, look up the health check of your load balancer. In haproxy it should be `option httpchk GET /readyz`
-  with `check-ssl verify none`; for a cloud load balancer, choose HTTPS and the path `/readyz`.
+  In real life, review your load balancer's health check. In haproxy, it should be `option httpchk GET /readyz` with
+  `check-ssl verify none`. For a cloud load balancer, choose HTTPS and the path `/readyz`.
 duration: 3m
 try: [loadBalancer.check=/readyz]
 
@@ -34,7 +34,7 @@ steps:
   - name: the load balancer notices nothing, because the port is open
     at: 1m
     run: ssh lb-1 grep -A 5 '^backend' /etc/haproxy/haproxy.cfg
-  - name: the load balancer is told to check /readyz
+  - name: the load balancer is configured to check /readyz
     at: 2m
     on: lb-1
     run: |
@@ -43,10 +43,10 @@ steps:
       systemctl restart haproxy
 
 expect:
-  - name: with a TCP check a third of the requests fail
+  - name: with a TCP check, a third of the requests fail
     at: 2m
     that: traffic["writes"].failed > 50 && traffic["writes"].failed < 70
-  - name: with a check of /readyz they succeed again
+  - name: with a /readyz check, they succeed again
     always: traffic["writes"].up
     between: [2m30s, 3m]
     steady: true
@@ -56,10 +56,12 @@ expect:
 
 questions:
   - before: etcd stops on cp-1
-    ask: etcd stops on one of three control plane nodes, so the API server there cannot answer. The load balancer checks only whether its port is open. What do users notice?
-    choices: [nothing, a third of their requests fail for some seconds, a third of their requests fail until somebody acts]
+    ask: >-
+      etcd stops on one of three control plane nodes, so that node's API server cannot serve requests. The load balancer
+      only checks whether the port is open. What do users notice?
+    choices: [nothing, a third of their requests fail for a few seconds, a third of their requests fail until somebody intervenes]
     answer: 3
-    shown: with a TCP check a third of the requests fail
+    shown: with a TCP check, a third of the requests fail
     at: 1m20s
     holds:
       - traffic["writes"].failed == 0

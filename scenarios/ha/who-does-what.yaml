@@ -1,20 +1,21 @@
 ksim: 1
 name: who-does-what
-title: "The parts of the control plane are stopped one at a time: what fails?"
+title: "Control plane components are stopped one at a time: what fails?"
 level: beginner
 claims: [C30]
 lesson: |
-  Each component of the control plane has its own job.
+  Each control plane component has its own job.
 
-  - The **API server** handles every request and stores the objects in etcd. Without it `kubectl` does not work.
-  - The **controller manager** creates what you have asked for: pods for a Deployment, and new pods for lost ones.
-    Without it a Deployment is only an entry in a list.
-  - The **scheduler** chooses a node for each new pod. Without it new pods stay Pending.
-  - The **kubelet** on each node starts the containers and keeps them running. It keeps working without all the others.
+  - The **API server** handles every request and stores objects in etcd. Without it, `kubectl` does not work.
+  - The **controller manager** creates what you asked for: pods for a Deployment, and replacements for lost pods.
+    Without it, a Deployment is just an entry in a list.
+  - The **scheduler** chooses a node for each new pod. Without it, new pods stay Pending.
+  - The **kubelet** on each node starts containers and keeps them running. It keeps working even if all the others are
+    down.
 
-  So the symptom tells you which component is missing. If pods have no node and no events, check the scheduler. If there
-  are no pods at all, check the controller manager. In real life `kubectl get pods -n kube-system` shows both, on
-  clusters made by `kubeadm`.
+  So the symptom tells you which component is down. If pods have no node and no events, check the scheduler. If there
+  are no pods at all, check the controller manager. In real life, `kubectl get pods -n kube-system` shows both on
+  clusters built with `kubeadm`.
 duration: 2m50s
 
 cluster:
@@ -28,7 +29,7 @@ steps:
   - name: the scheduler is stopped
     at: 10s
     run: ssh cp-1 systemctl stop kube-scheduler
-  - name: a new pod gets no node
+  - name: a new pod is not scheduled
     at: 15s
     run: |
       kubectl create deployment one --image nginx
@@ -52,7 +53,7 @@ steps:
   - name: the API server is stopped
     at: 2m10s
     run: ssh cp-1 systemctl stop kube-apiserver
-  - name: kubectl does not work, but the containers run
+  - name: kubectl fails, but the containers keep running
     at: 2m15s
     run: |
       kubectl get pods
@@ -60,44 +61,44 @@ steps:
     exit: any
 
 expect:
-  - name: without a scheduler the pod stays Pending
+  - name: without a scheduler, the pod stays Pending
     always: podsOf("one").pending().size() == 1
     between: [16s, 40s]
-  - name: with the scheduler it starts within a few seconds
+  - name: once the scheduler is back, the pod starts within a few seconds
     eventually: podsOf("one").ready().size() == 1
     between: [40s, 46s]
-  - name: without a controller manager there is no pod
+  - name: without a controller manager, no pod is created
     always: deployments.exists(d, d.metadata.name == "two") && podsOf("two").size() == 0
     between: [1m6s, 1m30s]
-  - name: with the controller manager there is one
+  - name: once the controller manager is back, the pod is created
     eventually: podsOf("two").ready().size() == 1
     between: [1m43s, 1m53s]
-  - name: without an API server both containers run on
+  - name: without an API server, both containers keep running
     always: machines["worker-1"].containers.filter(c, c.running).size() == 2 && !api.ready["cp-1"]
     between: [2m11s, 2m50s]
 
 questions:
-  - before: a new pod gets no node
+  - before: a new pod is not scheduled
     ask: The scheduler is stopped. You create a Deployment with one pod. What do you see?
     choices: [no pod, a pod that stays Pending, a pod that runs on the first node, an error message from kubectl]
     answer: 2
-    shown: without a scheduler the pod stays Pending
+    shown: without a scheduler, the pod stays Pending
     at: 5s
     holds:
       - deployments.exists(d, d.metadata.name == "one") && podsOf("one").size() == 0
       - podsOf("one").pending().size() == 1
       - podsOf("one").ready().size() == 1
       - '!deployments.exists(d, d.metadata.name == "one")'
-    because: The controller manager creates the pod, but only the scheduler would choose a node for it.
+    because: The controller manager creates the pod, but only the scheduler can assign it to a node.
   - before: a new Deployment gets no pods at all
     ask: Now the scheduler is running, but the controller manager is stopped. You create a Deployment with one pod. What do you see?
     choices: [no pod, a pod that stays Pending, a pod that runs, an error message from kubectl]
     answer: 1
-    shown: without a controller manager there is no pod
+    shown: without a controller manager, no pod is created
     at: 5s
     holds:
       - deployments.exists(d, d.metadata.name == "two") && podsOf("two").size() == 0
       - podsOf("two").pending().size() == 1
       - podsOf("two").ready().size() == 1
       - '!deployments.exists(d, d.metadata.name == "two")'
-    because: The API server stores the Deployment, but only the controller manager would create a pod for it.
+    because: The API server stores the Deployment, but only the controller manager can create a pod for it.

@@ -1,6 +1,6 @@
-# external-3+3 and external-2+3: etcd runs on machines of its own, and each control plane connects to all of them. This
-# takes more machines, but the loss of a control plane costs no etcd member.
-title: ${controlPlanes} control plane nodes, and ${members} machines for etcd
+# external-3+3 and external-2+3: etcd runs on dedicated machines, and each control plane node connects to all of them.
+# This takes more machines, but losing a control plane node does not cost an etcd member.
+title: ${controlPlanes} control plane nodes and ${members} etcd machines
 params: {controlPlanes: 3, members: 3, balancers: 1}
 cluster:
   topology: external

@@ -1,5 +1,5 @@
-# stacked-2 to stacked-7: each control plane also runs an etcd member, the default of kubeadm. The machines are spread
-# over three zones in turn: cp-1 is in a, cp-2 in b, cp-3 in c, cp-4 in a again.
+# stacked-2 to stacked-7: each control plane node also runs an etcd member, which is kubeadm's default. The machines are
+# assigned to three zones round-robin: cp-1 is in a, cp-2 in b, cp-3 in c, cp-4 in a again.
 title: ${members} control plane nodes, each with an etcd member
 params: {members: 3, balancers: 1}
 cluster:

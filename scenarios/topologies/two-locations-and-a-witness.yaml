@@ -1,6 +1,6 @@
-# The workers are in two locations. The third etcd member is in a third place, as a witness: etcd keeps its quorum if
+# The workers are in two locations. The third etcd member is a witness in a third location, so etcd keeps its quorum if
 # either location is lost.
-title: 3 control plane nodes, one in each of two locations, and one in a third place as a witness
+title: 3 control plane nodes, one in each of two locations and a witness in a third
 params: {balancers: 1}
 cluster:
   topology: stacked
